@@ -20,45 +20,28 @@ export { validateStackName } from './admission/names.ts';
 export { PREDEFINED_LABEL } from './admission/network.ts';
 export { encodeCaller } from './admission/origin.ts';
 export { withOperatedFields } from './admission/policy/authorize.ts';
-export { judge, judgeRollback, type Subject } from './admission/policy/judge.ts';
+export { judge, judgeRollback } from './admission/policy/judge.ts';
 export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
-export type { KnownVolume, Scope } from './admission/policy/scope.ts';
+export type { KnownVolume } from './admission/policy/scope.ts';
 export { scopeOf } from './admission/policy/scope.ts';
 export { keptAllowListWarnings } from './admission/service/allow-lists.ts';
 export { keptRuleWarnings } from './admission/service/route-rollback.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
-export {
-  openBackup,
-  type RestoredManager,
-  type RestoreInit,
-  restoreBackup,
-} from './cluster/backup/restore-backup.ts';
+export { openBackup, type RestoreInit, restoreBackup } from './cluster/backup/restore-backup.ts';
 export type { ManagerInit, ManagerMode } from './cluster/startup/init.ts';
 export { readManagerKeys, removeManagerState } from './cluster/startup/raft-state.ts';
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
 export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
-export type {
-  BackupExecutor,
-  BackupJob,
-  ClusterArchiver,
-  Expiry,
-  RepositoryKind,
-  RestoreJob,
-  RunRef,
-} from './data/backups/executor.ts';
+export type { BackupExecutor, BackupJob, ClusterArchiver, RepositoryKind, RestoreJob, RunRef } from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
 export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';
 export { tasksMounting } from './data/holds/holds.ts';
-export {
-  type HoldVolumeComponents,
-  holdVolume,
-  type LeasedHold,
-} from './data/holds/leased-hold.ts';
+export { type HoldVolumeComponents, holdVolume } from './data/holds/leased-hold.ts';
 export { type ArchiveUpload, importArchive } from './data/operations/sources/archive.ts';
 export type {
   CopyOptions,
@@ -90,16 +73,7 @@ export {
 } from './data/recovery/lost-cluster.ts';
 export { recoveryStatus } from './data/recovery/status.ts';
 export { type UsedImage, usedImages } from './data/recovery/used-images.ts';
-export type {
-  Discarded,
-  KeepRequest,
-  Promotion,
-  StandbyCopier,
-  StandbyRef,
-  StandbySync,
-  StoredStandby,
-  SyncResult,
-} from './data/standby/copier.ts';
+export type { Discarded, KeepRequest, Promotion, StandbyCopier, StandbySync, StoredStandby, SyncResult } from './data/standby/copier.ts';
 export type {
   AcmeNetwork,
   AcmeRequest,
@@ -122,10 +96,8 @@ export { scaleLimitOf } from './health/findings/services/autoscale-findings.ts';
 export { failedRelease } from './health/findings/services/canary-findings.ts';
 export type { DataPorts } from './leader/components.ts';
 export { Manager } from './manager.ts';
-export { isOwnOrInherited } from './model/ancestors.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
-export { findNetwork } from './model/networks/networks.ts';
 export { openedPortWarnings } from './model/networks/open-ports.ts';
 export { clusterLevel, requiredLevel, supportsLevel } from './model/nodes/cluster-level.ts';
 export { splitConstraint } from './model/nodes/constraint.ts';
@@ -161,11 +133,11 @@ export { routeStatus } from './model/routes/status.ts';
 export { isSleeping, scalesToZero } from './model/services/autoscale.ts';
 export { activeCanary, stableVersionOf } from './model/services/canary.ts';
 export { isDirty } from './model/services/dirty.ts';
-export { type JobOutcome, jobOutcome, runSpecOf } from './model/services/jobs.ts';
+export { jobOutcome, runSpecOf } from './model/services/jobs.ts';
 export { defaultOrderOf } from './model/services/update-order.ts';
 export { startAdvice } from './model/serving.ts';
 export { scheduleWarnings } from './model/specs/cron-day-rule.ts';
-export { isJob, replicasOf } from './model/specs/modes.ts';
+export { isJob } from './model/specs/modes.ts';
 export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/specs/sidecars.ts';
 export { nodeChanges, shortImage } from './model/specs/spec-changes.ts';
 export {
@@ -187,13 +159,12 @@ export { withoutPolicies } from './model/volumes/copies/declared-policies.ts';
 export { policiesOf } from './model/volumes/copies/protection.ts';
 export { homeCopies, snapshotGroup } from './model/volumes/copies/snapshot-group.ts';
 export { isStandbyOverdue, standbyAgeMs } from './model/volumes/copies/standby.ts';
-export { copyState, currentCopyOf, rivalsOf, stampOf } from './model/volumes/copy-state.ts';
+export { copyState, currentCopyOf, stampOf } from './model/volumes/copy-state.ts';
 export { hasManyWriters } from './model/volumes/many-writers.ts';
 export { byLastWrite, phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
-export { isUnfinished } from './model/volumes/restores.ts';
 export { drainStatus, drainSteps } from './nodes/maintenance/drain-steps.ts';
 export type { PreviewedMove } from './nodes/maintenance/volume-steps.ts';
 export { lastCopyWarnings } from './nodes/membership/last-copies.ts';
@@ -204,31 +175,18 @@ export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { limitsReport } from './stacks/limits/report.ts';
 export { stackMembers } from './stacks/members.ts';
 export { oneOffStatus } from './stacks/one-off/status.ts';
-export { contentOf, findStack, rollbackTarget, stackState } from './stacks/revisions.ts';
+export { rollbackTarget, stackState } from './stacks/revisions.ts';
+export { contentOf, findStack } from './model/specs/stack-content.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { storedData } from './stacks/stored-data.ts';
 export { withStackLabel } from './stacks/validate.ts';
 export { isFrozen } from './store/encoding/footprint.ts';
 export { outOfSequence } from './store/errors.ts';
 export { stackOf } from './store/index-keys.ts';
-export type {
-  AuditTrail,
-  Commit,
-  Kind,
-  ObjectTypes,
-  ReadTx,
-  Selector,
-  StoreChange,
-} from './store/types.ts';
+export type { AuditTrail, Commit, Kind, ObjectTypes, ReadTx, StoreChange } from './store/types.ts';
 export type * from './types.ts';
 export { routeConflicts } from './workloads/allocator/conflicts.ts';
-export {
-  describeUsage,
-  type NetworkUsage,
-  type SubnetUsage,
-  type UsedAddress,
-  type WaitingTask,
-} from './workloads/allocator/usage.ts';
+export { describeUsage, type SubnetUsage } from './workloads/allocator/usage.ts';
 export { nextRunOf, readCronSettings } from './workloads/cron/advance.ts';
 export { loadNodes } from './workloads/orchestrator/placement.ts';
 export type {
@@ -239,5 +197,4 @@ export type {
 } from './workloads/response-checks/probe.ts';
 export { explainPlacement } from './workloads/scheduler/explain.ts';
 export { runsOnPlatform } from './workloads/scheduler/filters/platform.ts';
-export type { Explanation } from './workloads/scheduler/schedule.ts';
 export { updateDetail } from './workloads/services/operations.ts';

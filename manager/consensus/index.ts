@@ -20,16 +20,11 @@ export type { LogDb, LogOp, OpenLogDb } from './log/db.ts';
 export type { ReserveUse } from './log/reserved-db.ts';
 export { type KeyRing, Vault } from './log/vault.ts';
 export { retryRedirects } from './membership/leader-client.ts';
-export type { AddRequest } from './membership/member-changes.ts';
 export { createRaftMembershipService } from './membership/membership-service.ts';
-export { type RestoredLog, restoreLog } from './restore-log.ts';
+export { restoreLog } from './restore-log.ts';
 export { frame, unframe } from './snapshot/framing.ts';
-export type { AppliedState, Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
-export { type Dialer, type Dialing, MANAGER_CONNECTION } from './transport/dial.ts';
+export type { Capture, SnapshotPolicy } from './snapshot/snapshotter.ts';
+export { MANAGER_CONNECTION } from './transport/dial.ts';
 export { LEADER_KEY } from './transport/raft-metadata.ts';
-export {
-  type Caller,
-  createRaftService,
-  type RaftServiceComponents,
-} from './transport/raft-service.ts';
+export { createRaftService } from './transport/raft-service.ts';
 export type * from './types.ts';

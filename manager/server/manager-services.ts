@@ -1,3 +1,7 @@
+import { type GossipTunnelServer } from '../../proto/gen/swarm/gossip.ts';
+import { byteStream } from '../../common/system/grpc/byte-stream.ts';
+import { Metadata } from '@grpc/grpc-js';
+import { type Duplex } from 'node:stream';
 import { SwarmError } from '../../common/base/errors.ts';
 import { ApiTunnelService } from '../../proto/gen/swarm/api_tunnel.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';
@@ -33,10 +37,13 @@ import { resourceAllocatorService } from '../workloads/networks/attachments.ts';
 import { type AcceptApiTunnel, apiTunnelService } from './api-tunnel.ts';
 import type { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';
-import { type AcceptGossipTunnel, gossipTunnelService } from './gossip-tunnel.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
 import type { ControlApi, OperationContext } from './operations.ts';
 import { retryingService } from './retrying-service.ts';
+
+/** Hands a tunnel from an authenticated node to the gossip of this manager's node. */
+type AcceptGossipTunnel = (nodeId: string, stream: Duplex) => void;
+
 
 /** What port 2377 needs from the daemon. */
 export interface ServerComponents
@@ -149,4 +156,15 @@ function currentRole(store: Store, caller: Caller): Caller {
 
 function throwStarting(): never {
   throw new SwarmError('SWM_NOT_LEADER', 'this manager is still starting as the leader');
+}
+
+function gossipTunnelService(accept: AcceptGossipTunnel | undefined): GossipTunnelServer {
+  return {
+    open(call) {
+      const stream = byteStream(call, () => call.end());
+      if (!accept) return void stream.destroy();
+      call.sendMetadata(new Metadata());
+      accept(callerOf(call).nodeId, stream);
+    },
+  };
 }

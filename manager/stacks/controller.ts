@@ -15,7 +15,7 @@ import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { type StackContext, withStackLock } from './new-revision.ts';
 import { startRollback } from './operations.ts';
-import { findStack } from './revisions.ts';
+import { findStack } from '../model/specs/stack-content.ts';
 import { collectGarbage, removeAll, removeUnused } from './rollout/cleanup.ts';
 import { endRollout, Rollout } from './rollout/rollout.ts';
 

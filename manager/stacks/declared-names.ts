@@ -9,7 +9,7 @@ import { findNetwork } from '../model/networks/networks.ts';
 import { nameOf, networksOf } from '../model/specs/specs.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
-import { contentOf, findStack } from './revisions.ts';
+import { contentOf, findStack } from '../model/specs/stack-content.ts';
 
 /** The DNS names of a stack's services, and of those that its rollout has yet to write. */
 export function declaredNames(tx: ReadTx, stack: string): StackNames {

@@ -14,7 +14,8 @@ import type { Kind, ReadTx } from '../store/types.ts';
 import { FILE_KINDS, fileKey } from './files.ts';
 import { ownMembers } from './ownership.ts';
 import { isLingering } from './progress.ts';
-import { contentOf, filesOf, partIds, serviceOf } from './revisions.ts';
+import { filesOf } from './revisions.ts';
+import { contentOf, partIds, serviceOf } from '../model/specs/stack-content.ts';
 
 export interface ObjectRef {
   readonly kind: Kind;

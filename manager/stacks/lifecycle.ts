@@ -4,7 +4,7 @@ import { conflict, failedPrecondition } from '../../common/base/errors.ts';
 import type { Empty, ServiceActionRequest } from '../../proto/gen/swarm/control.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
-import { refuseInCanary } from '../admission/service/policies/canary.ts';
+import { refuseInCanary } from '../admission/service/policies.ts';
 import { preStartOf } from '../admission/stack/pre-start.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
@@ -17,8 +17,8 @@ import { isUnderWay } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
-import { withWakingUpdate } from '../workloads/services/woken.ts';
-import { findStack } from './revisions.ts';
+import { withWakingUpdate } from '../workloads/services/write-steps.ts';
+import { findStack } from '../model/specs/stack-content.ts';
 
 type Change = (tx: WriteTx, service: Service, now: number) => Service;
 

@@ -46,13 +46,8 @@ import { takenRoutesOf } from './plan/taken-routes.ts';
 import type { PlanContext } from './plan-context.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
-import {
-  appendRevision,
-  deploysOnDemand,
-  findStack,
-  serviceOf,
-  splitContent,
-} from './revisions.ts';
+import { appendRevision, deploysOnDemand, splitContent } from './revisions.ts';
+import { findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 

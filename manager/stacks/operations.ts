@@ -44,14 +44,8 @@ import { refuseReplaced } from './ownership.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
 import type { PlanContext } from './plan-context.ts';
 import { authorizePlan } from './policy/requests.ts';
-import {
-  contentOf,
-  findStack,
-  orphansOf,
-  rollbackTarget,
-  serviceOf,
-  stackState,
-} from './revisions.ts';
+import { orphansOf, rollbackTarget, stackState } from './revisions.ts';
+import { contentOf, findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { stackCertificateWarnings } from './routes.ts';
 import { checkedModel } from './validate.ts';
 

@@ -28,7 +28,7 @@ import {
   wantedData,
   writtenData,
 } from './data/writers.ts';
-import { serviceOf } from './revisions.ts';
+import { serviceOf } from '../model/specs/stack-content.ts';
 
 /** A write of a rollout. */
 export type Step =

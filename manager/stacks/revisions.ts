@@ -19,12 +19,10 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { routeSecretsOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { contentOf, findStack, partIds, serviceOf } from '../model/specs/stack-content.ts';
+import { contentOf, serviceOf } from '../model/specs/stack-content.ts';
 import { sizeOf } from '../store/encoding/sizes.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
-
-export { contentOf, findStack, partIds, serviceOf };
 
 /** Content that is still being put together. */
 export type ContentDraft = { -readonly [K in keyof StackContent]: StackContent[K][number][] };

@@ -8,7 +8,7 @@ import { about } from '../admission/about.ts';
 import { withDerivedRoutes, withoutRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
 import { hostWarnings } from '../admission/routes/warnings.ts';
-import { withDerivedPolicies } from '../admission/service/policies/labels.ts';
+import { withDerivedPolicies } from '../admission/service/policies.ts';
 import { findByName } from '../admission/stack/specs.ts';
 import { refuseNew } from '../admission/violations.ts';
 import { entryPortClashes, publishedEntryPorts } from '../model/routes/entry-ports.ts';

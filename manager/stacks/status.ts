@@ -18,7 +18,8 @@ import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
-import { contentOf, findStack, keyOf, serviceKey, stackState } from './revisions.ts';
+import { keyOf, serviceKey, stackState } from './revisions.ts';
+import { contentOf, findStack } from '../model/specs/stack-content.ts';
 
 export interface StackStatus {
   readonly object: StackObject;

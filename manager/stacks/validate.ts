@@ -16,7 +16,7 @@ import {
 import { Annotations } from '../../proto/gen/swarm/types.ts';
 import { about } from '../admission/about.ts';
 import { validateDnsName, validateFileName } from '../admission/names.ts';
-import { withSettledPorts } from '../admission/service/defaults.ts';
+import { withSettledPorts } from '../admission/service/admit.ts';
 import { preStartName } from '../admission/stack/pre-start.ts';
 import { isJob } from '../model/specs/modes.ts';
 import { qualifiedNames } from '../model/specs/sidecars.ts';

@@ -25,13 +25,13 @@ import { insertNetwork } from '../workloads/networks/operations.ts';
 import { putFile } from '../workloads/secrets/operations.ts';
 import { putService } from '../workloads/services/operations.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
-import { withWakingUpdate } from '../workloads/services/woken.ts';
+import { withWakingUpdate } from '../workloads/services/write-steps.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
 import { withoutEntryRoutes } from './plan/taken-routes.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
-import { serviceOf } from './revisions.ts';
+import { serviceOf } from '../model/specs/stack-content.ts';
 import { lostRoutes, retainedRoutes } from './routes.ts';
 
 export interface RolloutContext extends WriteContext {

@@ -19,28 +19,15 @@ export {
   unlockKeyNeeded,
   unlockKeyOf,
 } from './keys/unlock-key.ts';
-export {
-  type BootstrapInit,
-  type JoinInit,
-  type ManagerSecurity,
-  SecurityConfig,
-  type SecurityConfigComponents,
-  type SecurityConfigInit,
-} from './node/security-config.ts';
-export { isUnreachable } from './node/try-each.ts';
+export { type ManagerSecurity, SecurityConfig, type SecurityConfigComponents } from './node/security-config.ts';
 export type { Validity } from './pki/clock-skew.ts';
 export { trustBundleOf, wantedIssuer } from './pki/cluster-root.ts';
 export type { ExternalCaComponents } from './pki/external-ca.ts';
 export { httpsPost } from './pki/https-post.ts';
-export type { Issuer } from './pki/issuer.ts';
 export { generateJoinToken, parseJoinToken } from './pki/join-token.ts';
 export { nextRootCa } from './pki/next-root.ts';
 export { accessProfile, isAccessUnit } from './pki/profile.ts';
-export {
-  certificateDigest,
-  DEFAULT_CERTIFICATE_VALIDITY_MS,
-  RootCa,
-} from './pki/root-ca.ts';
+export { certificateDigest } from './pki/root-ca.ts';
 export { type NodeFiles, writeNodeFiles } from './pki/state-files.ts';
 export { createCertificateRequest } from './pki/x509.ts';
 export {

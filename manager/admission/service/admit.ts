@@ -1,3 +1,9 @@
+import { disabledOptions } from './options.ts';
+import { withSettledAllowLists } from './allow-lists.ts';
+import { withContainer } from '../../model/specs/specs.ts';
+import { portIdentity } from '../../model/networks/allow-lists.ts';
+import { optionLabel } from '../../../common/workloads/options/labels.ts';
+import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/edge/published-ports.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../common/api/access/roles.ts';
 import { PRE_START_LABEL } from '../../../common/api/stacks/stack.ts';
@@ -23,12 +29,11 @@ import { refuseDroppingTakenRoutes, type Taking } from '../routes/handovers.ts';
 import { withSparePorts } from '../routes/old-tasks.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
 import { refuseNew, type Violations, violation } from '../violations.ts';
-import { withoutInheritedOptions, withSettledPorts } from './defaults.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
-import { autoscaleViolations, withAdmittedCount } from './policies/autoscale.ts';
-import { admitCanary } from './policies/canary.ts';
-import { validateCronUpdate } from './policies/cron.ts';
-import { withDerivedPolicies } from './policies/labels.ts';
+import { autoscaleViolations, withAdmittedCount } from './policies.ts';
+import { admitCanary } from './policies.ts';
+import { validateCronUpdate } from './policies.ts';
+import { withDerivedPolicies } from './policies.ts';
 import { attachmentViolations, refuseRemovedReferences, resolveReferences } from './references.ts';
 import { sidecarNameConflicts } from './sidecars.ts';
 import { serviceViolations } from './spec.ts';
@@ -180,4 +185,44 @@ function refuseUnroutable(tx: ReadTx, spec: ServiceSpec): void {
   const container = containerOf(spec);
   if (container && activeOptions(container).includes('network-mode'))
     throw invalid('a service with network-mode none cannot have routes', `${hint} the option.`);
+}
+
+/**
+ * The spec as it is kept. Clients of Docker read a spec, change something and send it back without the
+ * fields that they do not know. So what a port does not say of these stays as it was `before`, and an
+ * empty list of addresses, `false` or 0 removes it.
+ */
+export function withSettledPorts(sent: ServiceSpec, before?: ServiceSpec): ServiceSpec {
+  const spec = withSettledAllowLists(sent, before);
+  const { endpoint } = spec;
+  if (!endpoint) return spec;
+  // Reversed, so that the first of several with one identity is found.
+  const earlier = new Map(
+    before?.endpoint?.ports.toReversed().map((port) => [portIdentity(port), port]),
+  );
+  const ports = endpoint.ports.map((port) => {
+    const same = earlier.get(portIdentity(port));
+    const kept = isIngressPort(port) ? same : undefined;
+    const preferLocal = (port.preferLocal ?? kept?.preferLocal) || undefined;
+    const proxyProtocol = (port.proxyProtocol ?? kept?.proxyProtocol) || undefined;
+    const wanted = port.on?.names ?? (same && bindTargetsOf(same));
+    const isLifted = port.on?.names.length === 0;
+    return { ...publishedOn(port, isLifted ? undefined : wanted), preferLocal, proxyProtocol };
+  });
+  return { ...spec, endpoint: { ...endpoint, ports } };
+}
+
+/**
+ * Clients send back every label when they update a service. A label that an older release stored as
+ * plain text must not take effect that way, so it stays disabled until its value changes.
+ */
+function withoutInheritedOptions(sent: ServiceSpec, stored?: ServiceSpec): ServiceSpec {
+  const [before, container] = [containerOf(stored), containerOf(sent)];
+  if (!before || !container) return sent;
+  const inherited: string[] = disabledOptions(before).filter(
+    (name) => container.labels[optionLabel(name)] === before.labels[optionLabel(name)],
+  );
+  if (inherited.length === 0) return sent;
+  const enabledOptions = container.enabledOptions.filter((name) => !inherited.includes(name));
+  return withContainer(sent, { enabledOptions });
 }

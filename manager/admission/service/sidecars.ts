@@ -12,7 +12,7 @@ import type { ReadTx } from '../../store/types.ts';
 import { policyLabelViolations } from '../protection/service.ts';
 import { amountOver, type Violations, violation } from '../violations.ts';
 import { taskViolations } from './task.ts';
-import { templateViolations } from './templates.ts';
+import { templateViolations } from './task.ts';
 
 const NAME = /^[\w-]+$/;
 

@@ -34,10 +34,10 @@ import { policyLabelViolations } from '../protection/service.ts';
 import { attempt, type Violations, violation } from '../violations.ts';
 import { specOverLimits } from './limits.ts';
 import { networkModeViolations } from './options.ts';
-import { validateCron } from './policies/cron.ts';
+import { validateCron } from './policies.ts';
 import { sidecarViolations } from './sidecars.ts';
 import { taskViolations } from './task.ts';
-import { templateViolations } from './templates.ts';
+import { templateViolations } from './task.ts';
 import { volumePolicyViolations } from './volumes/policy.ts';
 import { writersLabelViolations } from './volumes/writers.ts';
 

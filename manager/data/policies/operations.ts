@@ -1,3 +1,6 @@
+import { admitFeatures } from '../../admission/feature-gate.ts';
+import { SnapshotPolicy } from '../../../proto/gen/swarm/protection.ts';
+import { hasSnapshotOptions } from '../../../common/data/backups/policy.ts';
 import type { PolicyKind } from '../../../common/api/data/volume-policies.ts';
 import { failedPrecondition, invalid, SwarmError } from '../../../common/base/errors.ts';
 import {
@@ -53,7 +56,6 @@ import { severalCopies } from '../../model/volumes/obstacles.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { declarationsFor, volumeUses } from './declared.ts';
 import { reconcileRecord } from './keeper.ts';
-import { setMayShrink, unsetMayShrink } from './may-shrink.ts';
 
 const POLICIES = {
   name: 'a standby or backup policy',
@@ -215,5 +217,46 @@ function requirePinnedUsers(tx: ReadTx, name: string, isPerNode: boolean): void 
 function unknownVolume(volume: string): SwarmError {
   return new SwarmError('SWM_NOT_FOUND', `no node has reported a volume named ${volume}`, {
     hint: 'List the volumes with "swarmctl volume ls --cluster". Nodes before 0.3.0 report none.',
+  });
+}
+
+// `may-shrink` is assigned by itself, so that the snapshot options of a stack keep applying.
+
+function setMayShrink(tx: WriteTx, volume: string): void {
+  const before = tx.get('protection', volume);
+  const snapshot = SnapshotPolicy.fromPartial({ ...before?.assigned?.snapshot, mayShrink: true });
+  const after = {
+    ...(before ?? VolumeProtection.fromPartial({ id: volume })),
+    assigned: nonEmptyPolicies({ ...before?.assigned, snapshot }),
+  };
+  admitFeatures(tx, 'protection', { before, after });
+  putProtection(tx, after);
+}
+
+/** Also ends a declaration that outlived its service. */
+function unsetMayShrink(tx: WriteTx, volume: string): void {
+  const declaration = declarationsFor(tx, [volume]).find(
+    ({ policies }) => policies.snapshot?.mayShrink,
+  );
+  if (declaration) {
+    throw failedPrecondition(
+      `service ${nameOf(declaration.service.spec)} declares that volume ${volume} may shrink`,
+      `Remove may_shrink from its x-snapshot, or the label ${POLICY_LABELS.mayShrink} from its mount.`,
+    );
+  }
+  const stored = tx.get('protection', volume);
+  if (!stored) return;
+  putProtection(tx, {
+    ...stored,
+    assigned: withoutMayShrink(stored.assigned),
+    declared: withoutMayShrink(stored.declared),
+  });
+}
+
+function withoutMayShrink(policies: ProtectionSpec | undefined): ProtectionSpec | undefined {
+  const snapshot = policies?.snapshot && { ...policies.snapshot, mayShrink: undefined };
+  return nonEmptyPolicies({
+    ...policies,
+    snapshot: hasSnapshotOptions(snapshot) ? snapshot : undefined,
   });
 }

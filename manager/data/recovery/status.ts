@@ -1,3 +1,7 @@
+import { byAge, stateOf } from '../../model/tasks/tasks.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
+import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
 import type { RecoveryStatus, RecoveryStep } from '../../../common/api/data/recovery.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
@@ -15,8 +19,10 @@ import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { isLostData, lostDataObstacle } from '../../model/volumes/lost-data.ts';
 import { isUnfinished, isUnfinishedRestore, lostCopyOfTask } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { rejectionsOf } from './rejections.ts';
 import { currentLosses } from './unrestored.ts';
+
+const REJECTIONS_MAX = 3;
+
 
 type Outcome = Omit<RecoveryStep, 'Name'>;
 
@@ -111,4 +117,24 @@ function healthOutcome(tx: ReadTx, service: Service, options: HealthOptions): Ou
   }
   const Message = message ?? (desired === 0 ? 'no node is eligible' : 'starting');
   return { State: state === 'failed' ? 'failing' : 'waiting', Message };
+}
+
+/** Why the service needs a person, if nodes keep rejecting its tasks after the Raft index `since`. */
+function rejectionsOf(tx: ReadTx, service: Service, since: number): string | undefined {
+  const rejected = tx
+    .find('task', { serviceId: service.id })
+    .filter((task) => stateOf(task) === TaskState.REJECTED)
+    .filter(({ meta }) => (meta?.version?.index ?? 0) > since)
+    .sort(byAge);
+  const last = rejected.at(-1);
+  // Tasks of several slots may fail in the same brief outage.
+  const attempts = rejected.filter(
+    ({ slot, nodeId }) => slot === last?.slot && (slot > 0 || nodeId === last.nodeId),
+  );
+  if (!last || attempts.length < REJECTIONS_MAX) return undefined;
+  const registries = containersIn(last.spec).map(
+    ({ image }) => splitDomain(splitReference(image).name).domain,
+  );
+  const update = `"swarmctl service update --image IMAGE ${nameOf(service.spec)}"`;
+  return `its tasks are rejected: ${last.status?.err}; if ${[...new Set(registries)].join(' or ')} has lost its image, push that again, or run ${update}`;
 }

@@ -10,7 +10,7 @@ import { claimsOf, claimsOfRoute, isAnswered, isWaiting } from '../../model/rout
 import { claimOf, routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { isUnderWay } from '../../model/specs/stack-content.ts';
-import { findStack } from '../../stacks/revisions.ts';
+import { findStack } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { destinationFault } from './destinations.ts';

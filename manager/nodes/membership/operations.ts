@@ -1,3 +1,4 @@
+import { type MemberStatus } from '../../consensus/types.ts';
 import { X509Certificate } from 'node:crypto';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import type {
@@ -22,7 +23,6 @@ import { changedStatus } from '../../model/task-status.ts';
 import { hasEnded } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { drainAfterUpdate } from '../maintenance/operations.ts';
-import { losesQuorum } from './quorum.ts';
 
 /** How long a removed node stays refused after its certificate has ended. */
 const BLACKLIST_GRACE_MS = 7 * 24 * 3_600_000;
@@ -147,4 +147,16 @@ async function orphanTasks(context: ControlContext, nodeId: string): Promise<voi
     });
     tx.update('task', { ...task, status });
   });
+}
+
+/**
+ * True when the members that are left after `raftId` went away could not decide anything: fewer of
+ * them are reachable than a majority of them. Learners have no vote.
+ */
+export function losesQuorum(members: readonly MemberStatus[], raftId: number): boolean {
+  const removed = members.find((member) => member.raftId === raftId);
+  if (!removed || removed.learner) return false;
+  const voters = members.filter((member) => member !== removed && !member.learner);
+  const reachable = voters.filter((member) => member.reachable || member.self).length;
+  return reachable < Math.floor(voters.length / 2) + 1;
 }

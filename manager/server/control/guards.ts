@@ -18,7 +18,7 @@ import { ALLOW_LISTS, POLICY_FEATURES, ROUTES } from '../../admission/features.t
 import { required } from '../../admission/required.ts';
 import { routesLabelOf } from '../../admission/routes/derive.ts';
 import { requireHandovers } from '../../admission/routes/handovers.ts';
-import { policyLabelOf } from '../../admission/service/policies/labels.ts';
+import { policyLabelOf } from '../../admission/service/policies.ts';
 import { ADOPTION } from '../../data/records/operations.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { emptyObject } from '../../store/kinds.ts';

@@ -5,7 +5,6 @@ import { neverConnected } from '../../../common/system/grpc/errors.ts';
 import type { RequestId } from '../../store/types.ts';
 import type { ControlApi } from '../operations.ts';
 import { controlVia } from '../operations.ts';
-import { RequestIds } from './request-ids.ts';
 
 /** How long an operation is tried again while leadership changes hands, and how often. */
 const RETRY_TIMEOUT_MS = 20_000;
@@ -64,4 +63,33 @@ export function routedControl(components: ControlComponents): ControlApi {
 function isForNextLeader(error: unknown): boolean {
   if (isSwarmError(error, 'SWM_NOT_LEADER', 'SWM_LEADER_LOST', 'SWM_NO_LEADER')) return true;
   return neverConnected(error);
+}
+
+/**
+ * Numbers the requests that this manager's clients make, for as long as the manager runs. An answer may be
+ * lost with the leader that gave it; whoever leads next knows the request by its number, and does not do
+ * the same twice.
+ */
+class RequestIds {
+  readonly #session: string;
+  /** In growing order. */
+  readonly #open = new Set<number>();
+  #last = 0;
+
+  constructor(components: { readonly random: Random }) {
+    this.#session = Buffer.from(components.random.bytes(9)).toString('base64url');
+  }
+
+  /** The number that all attempts of one request have. To be settled in the end. */
+  begin(): RequestId {
+    const number = ++this.#last;
+    this.#open.add(number);
+    const [settled = number] = this.#open;
+    return { session: this.#session, number, settled };
+  }
+
+  /** It was answered, or is given up: an attempt that still travels is not to be carried out any more. */
+  settle({ number }: RequestId): void {
+    this.#open.delete(number);
+  }
 }

@@ -1,5 +1,13 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
 
+import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
+import { forbidsOverlap, type LocalVolume } from '../../model/volumes/local-volumes.ts';
+import { hasClients, replicasOf } from '../../model/specs/modes.ts';
+import { changesTasks } from '../../model/services/dirty.ts';
+import { serviceKey } from '../revisions.ts';
+import { claimName } from '../../model/volumes/resolve-claim.ts';
+import { truncatedList } from '../../../common/base/text.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { type DataOutcome, RESEEDED_NOTE } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { SEED_LABEL } from '../../../common/data/volume-policy.ts';
@@ -30,8 +38,6 @@ import {
   type SurveyedSlot,
   surveyData,
 } from './data-survey.ts';
-import { formerStackWarnings } from './former-stack.ts';
-import { writerNote } from './writer-notes.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];
@@ -202,4 +208,66 @@ function placeOf(
     nodes: nodeNames(tx, copies).slice(0, CLUSTER_LIMITS.plannedNodes.max),
     nodeCount: copies.length,
   };
+}
+
+// A project's directory names its stack, and the stack names its volumes: after a rename, they start empty.
+
+const SHOWN = 3;
+
+/** For a new stack: warns of the volumes that the same services have under another stack's name. */
+function* formerStackWarnings(stack: string, survey: Survey): Steps<string[]> {
+  const { tx, services } = survey;
+  const mounted = yield* mountedData(survey);
+  const keys = new Set(services.map(({ name }) => serviceKey(stack, name)));
+  const left: VolumeClaim[] = [];
+  for (const claim of [...tx.all('claim')]) {
+    yield;
+    const { volume, stamp } = claim;
+    const former = stamp?.origin?.stack;
+    if (!former || former === stack || !volume.startsWith(`${former}_`)) continue;
+    if (mounted.has(volume) || copyState(claim) !== 'current' || stamp.isRemote) continue;
+    const successor = `${stack}${volume.slice(former.length)}`;
+    // The plan does not know the volumes of an image yet.
+    const startsEmpty = stamp.target
+      ? tx.find('claim', { slotVolumesOf: successor.slice(0, successor.lastIndexOf('.')) })
+          .length === 0
+      : mounted.has(successor) && tx.find('claim', { volume: successor }).length === 0;
+    if (startsEmpty && stamp.users.some(({ service }) => keys.has(serviceKey(former, service))))
+      left.push(claim);
+  }
+  return [...groupBy(left, ({ stamp }) => stamp?.origin?.stack ?? '')]
+    .sort(([a], [b]) => a.localeCompare(b))
+    .slice(0, SHOWN)
+    .map(([former, claims]) => {
+      const names = truncatedList(claims.map((claim) => claimName(tx, claim)).sort(), SHOWN);
+      return `stack ${stack} is new, and does not use the data of stack ${former} (${names}): if this is that project, deploy it with "-p ${former}", or add "name: ${former}" to the file`;
+    });
+}
+
+// What a plan says about the writers of a mount. Only for news, since every deploy prints its plan.
+
+/** `stored` is the service before the deploy. */
+function writerNote(
+  service: Service,
+  stored: Service | undefined,
+  volume: LocalVolume,
+): string | undefined {
+  if (volume.hasManyWriters) {
+    const wasMany = (stored ? serviceVolumes(stored) : []).some(
+      ({ name, hasManyWriters }) => name === volume.name && hasManyWriters,
+    );
+    return wasMany ? undefined : 'x-writers: many, so all tasks run on its node and may write it';
+  }
+  const { spec } = service;
+  if (!hasClients(spec)) return undefined;
+  const [replicas = 0, before = 0] = [replicasOf(spec), replicasOf(stored?.spec)];
+  const remedy = manyWritersRemedy(service, volume);
+  if (replicas > 1) {
+    return volume.isPerNode && volume.isWritable && before <= 1
+      ? `replicas on different nodes do not see each other's files. ${remedy}`
+      : undefined;
+  }
+  return forbidsOverlap(volume) && changesTasks(stored?.spec, spec)
+    ? `it has one writer, so updates stop the old task first, and requests fail meanwhile. ${remedy}`
+    : undefined;
 }

@@ -21,7 +21,8 @@ import {
   writtenData,
 } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { keyOf, serviceOf } from '../revisions.ts';
+import { keyOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { entryPortHolders } from '../routes.ts';
 import { WaitGraph } from './order.ts';
 import { portHolders } from './plan-service.ts';

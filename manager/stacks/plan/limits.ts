@@ -31,7 +31,8 @@ import {
   useFrom,
 } from '../../model/stack-limits/use.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { awaitedKeys, keyOf, serviceOf } from '../revisions.ts';
+import { awaitedKeys, keyOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import type { Fate } from './handover.ts';
 import { dependenciesFirst } from './order.ts';
 

@@ -28,7 +28,7 @@ import {
 import type { ReadTx } from '../../store/types.ts';
 import { findOwned } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 
 export interface ServicePlan {
   readonly entry: StackEntry;

@@ -15,7 +15,7 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import type { RollbackKind } from '../../admission/rollback-kind.ts';
 import { routeLabelWarnings } from '../../admission/routes/warnings.ts';
-import { policyLabelWarnings } from '../../admission/service/policies/labels.ts';
+import { policyLabelWarnings } from '../../admission/service/policies.ts';
 import { preStartHash, preStartOf } from '../../admission/stack/pre-start.ts';
 import { byName, findByName, mapFiles, withResolvedImage } from '../../admission/stack/specs.ts';
 import { foreignWarnings } from '../../model/foreign-references.ts';
@@ -31,15 +31,8 @@ import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
 import { findOwned, ownMembers } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import {
-  awaitedKeys,
-  type ContentDraft,
-  filesOf,
-  keyOf,
-  networksOf,
-  serviceKey,
-  serviceOf,
-} from '../revisions.ts';
+import { awaitedKeys, type ContentDraft, filesOf, keyOf, networksOf, serviceKey } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { withPlannedRoutes } from '../routes.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';

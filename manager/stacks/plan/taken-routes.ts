@@ -10,7 +10,7 @@ import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { lostRoutes } from '../routes.ts';
 import type { Fate } from './handover.ts';
 import { withAdmission } from './limits.ts';

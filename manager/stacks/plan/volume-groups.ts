@@ -20,7 +20,7 @@ import type { ReadTx } from '../../store/types.ts';
 import { colocate, eligibleNodes, type Group, type Member } from '../data/colocation.ts';
 import { writtenData } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 
 interface PlannedMember extends Member {
   readonly service: Service;

@@ -19,7 +19,7 @@ import {
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 
 /** By their keys in a Compose file. Snapshot hooks are commands of one release, and roll back with it. */
 const SETTINGS: Readonly<Record<string, (label: string) => boolean>> = {

@@ -16,7 +16,8 @@ import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { FileKind } from '../../store/types.ts';
 import { fileKey } from '../files.ts';
-import { contentOf, filesOf, serviceOf } from '../revisions.ts';
+import { filesOf } from '../revisions.ts';
+import { contentOf, serviceOf } from '../../model/specs/stack-content.ts';
 
 /** These decide which stack's removal or garbage collection deletes a file. */
 const LIFETIME_LABELS = [STACK_LABEL, VERSION_OF_LABEL];

@@ -10,7 +10,7 @@ import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
 import { findByName } from '../../admission/stack/specs.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { serviceOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 
 interface RolloutKind {
   readonly isRollback: boolean;

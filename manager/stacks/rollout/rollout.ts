@@ -14,7 +14,8 @@ import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { RolloutPolicy } from '../policy/rollout-policy.ts';
-import { contentOf, keyOf } from '../revisions.ts';
+import { keyOf } from '../revisions.ts';
+import { contentOf } from '../../model/specs/stack-content.ts';
 import { retainsRoutes } from '../routes.ts';
 import { describeFailure } from '../status.ts';
 import {

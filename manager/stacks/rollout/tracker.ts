@@ -15,7 +15,8 @@ import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks/tas
 import type { ReadTx } from '../../store/types.ts';
 import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
-import { holderKeys, keyOf, serviceOf } from '../revisions.ts';
+import { holderKeys, keyOf } from '../revisions.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 
 export interface DueStep {
   readonly entry: StackEntry;

@@ -1,3 +1,11 @@
+import { countAvailable, takeAddresses } from '../allocator/addresses.ts';
+import { isRunning } from '../../model/tasks/tasks.ts';
+import { startsWithoutLeader } from '../../model/services/wake-reserve.ts';
+import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
+import { isOverlay } from '../../model/networks/networks.ts';
+import { type ReservedAddresses, type WakeReserve } from '../../../proto/gen/swarm/autoscale.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
+import { levelOf } from '../../../common/cluster/feature-level.ts';
 import { elide } from '../../../common/base/text.ts';
 import { SERVICE_POLICY_LIMITS as LIMITS } from '../../../common/limits/service-policies.ts';
 import type { ScaleDecision, ScaleLimit } from '../../../proto/gen/swarm/autoscale.ts';
@@ -7,7 +15,10 @@ import { replicasOf } from '../../model/specs/modes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { ceilingOf, hasOneOffJob, mayScaleDown } from './bounds.ts';
 import type { Recommendation } from './recommender.ts';
-import { takeReserve } from './reserve.ts';
+
+/** A network with fewer free addresses keeps them for tasks. */
+const MIN_FREE_ADDRESSES = 32;
+
 
 export interface ScaleWrite {
   /** As it was evaluated. */
@@ -55,4 +66,25 @@ function decide(
   // Events tell new decisions by their time, and another leader's clock may have been ahead.
   const last = service.autoscaleStatus?.decisions.at(-1)?.at?.getTime() ?? 0;
   return { at: new Date(Math.max(wallTime, last + 1)), from, to, reason, demands: [...demands] };
+}
+
+/** For a service that falls asleep. The caller must store the result in the same transaction. */
+function takeReserve(tx: WriteTx, service: Service): WakeReserve | undefined {
+  const last = tx.find('task', { serviceId: service.id }).find(isRunning);
+  if (!last || !startsWithoutLeader(service)) return undefined;
+  // Older nodes reject the gossip entries that ask for a start.
+  for (const { description } of tx.all('node'))
+    if ((levelOf(description) ?? 0) < ROUTE_LIFETIMES_FEATURE_LEVEL) return undefined;
+  const held = service.autoscaleStatus?.reserve?.networks ?? [];
+  const networks: ReservedAddresses[] = [];
+  for (const attachment of last.networks) {
+    const network = tx.get('network', attachment.network?.id ?? '');
+    if (!network || !isOverlay(network)) continue;
+    const kept = held.find(({ networkId }) => networkId === network.id);
+    if (!kept && countAvailable(tx, network, MIN_FREE_ADDRESSES) < MIN_FREE_ADDRESSES)
+      return undefined;
+    networks.push(kept ?? { networkId: network.id, addresses: takeAddresses(tx, network) });
+  }
+  raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
+  return { nodeId: last.nodeId, networks };
 }

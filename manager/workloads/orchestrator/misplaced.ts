@@ -8,7 +8,7 @@ import { awaitsUpdate } from '../../model/services/slots.ts';
 import { reservationsIn } from '../../model/specs/sidecars.ts';
 import { byAge, stateOf } from '../../model/tasks/tasks.ts';
 import { pinsVolumes } from '../../model/volumes/local-volumes.ts';
-import { enforcesAllowLists } from '../scheduler/filters/allow-lists.ts';
+import { enforcesAllowLists } from '../scheduler/filters/feature-level.ts';
 import { findShortage, noneReserved, type Reserved } from '../scheduler/resources.ts';
 
 export const MISPLACED = 'assigned node no longer meets constraints';

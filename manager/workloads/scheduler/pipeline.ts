@@ -1,21 +1,21 @@
 import type { NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
-import { addressFilter } from './filters/address.ts';
-import { allowListsFilter } from './filters/allow-lists.ts';
+import { addressFilter } from './filters/networks.ts';
+import { allowListsFilter } from './filters/feature-level.ts';
 import { capacityFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
-import { encryptionFilter } from './filters/encryption.ts';
+import { encryptionFilter } from './filters/networks.ts';
 import type { Check, Filter, FilterContext } from './filters/filter.ts';
-import { holdFilter } from './filters/hold.ts';
-import { hostPortFilter } from './filters/host-port.ts';
-import { maxReplicasFilter } from './filters/max-replicas.ts';
+import { holdFilter } from './filters/volumes.ts';
+import { hostPortFilter } from './filters/networks.ts';
+import { maxReplicasFilter } from './filters/capacity.ts';
 import { platformFilter } from './filters/platform.ts';
 import { pluginFilter } from './filters/plugin.ts';
 import { readyFilter } from './filters/ready.ts';
-import { resourceFilter } from './filters/resource.ts';
-import { routesFilter } from './filters/routes.ts';
-import { volumeClaimFilter } from './filters/volume-claim.ts';
-import { volumeOwnerFilter } from './filters/volume-owner.ts';
+import { resourceFilter } from './filters/capacity.ts';
+import { routesFilter } from './filters/feature-level.ts';
+import { volumeClaimFilter } from './filters/volumes.ts';
+import { volumeOwnerFilter } from './filters/volumes.ts';
 import type { NodeInfo } from './node-info.ts';
 
 /** In the order in which they are asked; the first that refuses is the reason. */

@@ -1,5 +1,9 @@
 // The steps that derive a service's versions, statuses and claims from its admitted spec.
 
+import { byAge } from '../../model/tasks/tasks.ts';
+import { isSleeping } from '../../model/services/autoscale.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
+import { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { UpdateStatus_UpdateState } from '../../../proto/gen/swarm/types.ts';
 import { withOwner } from '../../admission/owner.ts';
@@ -22,7 +26,6 @@ import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { withTargetCheck } from '../response-checks/spec-write.ts';
 import { withDeployerNames } from './deployer-names.ts';
-import { withWakingUpdate } from './woken.ts';
 
 interface Change {
   readonly context: WriteContext;
@@ -135,4 +138,33 @@ function afterFailedUpdate(tx: ReadTx, stored: Service, written: Service, now: n
     .find('task', { serviceId: stored.id })
     .some((task) => isRunnable(task) && isDirty(service, task, undefined));
   return replacesTasks ? service : { ...service, spec: withForcedUpdate(service.spec) };
+}
+
+/**
+ * A sleeping service has no task to replace, so the orchestrator would start no update, and a bad
+ * release would escape its failure action. Nor has a stopped one, whose routes its start must check.
+ */
+export function withWakingUpdate(
+  tx: ReadTx,
+  stored: Service,
+  service: Service,
+  now: number,
+): Service {
+  const starts = stored.stopped && !service.stopped && newResponseCheck(service);
+  if (!(isSleeping(stored) || starts) || service.updateStatus) return service;
+  const last = tx
+    .find('task', { serviceId: stored.id })
+    .filter(({ wasStopped }) => wasStopped)
+    .sort(byAge)
+    .at(-1);
+  const asleep = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
+  const old = starts ? last : asleep;
+  if (!old || !isDirty(service, old, undefined)) return service;
+  const updateStatus = {
+    state: UpdateState.UPDATING,
+    message: 'update in progress',
+    startedAt: new Date(now),
+    logicalTime: nextLogicalTime(stored, tx.find('task', { serviceId: stored.id }), now),
+  };
+  return { ...service, updateStatus };
 }

@@ -1,6 +1,6 @@
 import { preStartOf } from '../../../manager/admission/stack/pre-start.ts';
 import { containerOf, nameOf } from '../../../manager/model/specs/specs.ts';
-import { findStack } from '../../../manager/stacks/revisions.ts';
+import { findStack } from '../../../manager/model/specs/stack-content.ts';
 import { stackOf } from '../../../manager/store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { JsonReader } from '../../../common/formats/json/reader.ts';
 import { withDerivedRoutes } from '../../../manager/admission/routes/derive.ts';
-import { withDerivedPolicies } from '../../../manager/admission/service/policies/labels.ts';
+import { withDerivedPolicies } from '../../../manager/admission/service/policies.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeDescription } from '../../../proto/gen/swarm/types.ts';

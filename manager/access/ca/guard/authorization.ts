@@ -20,11 +20,17 @@ import {
   peerOf,
   setCaller,
 } from './caller.ts';
-import { limitMessages } from './message-limit.ts';
 import { METHOD_RULES, type MethodRule } from './method-rules.ts';
 import { isNewerThanStore, type NodeAccessSource } from './node-access.ts';
 import type { OpenCalls } from './open-calls.ts';
 import { setRetryAfter } from './retry-later.ts';
+
+/** What a call of grpc-js 1.14 has, which has one limit for all methods and callers in its API. */
+interface Receiver {
+  maxReceiveMessageSize?: unknown;
+  decoder?: { maxReadMessageLength?: unknown };
+}
+
 
 export interface AuthorizationComponents {
   /** This node; read anew for each call, since its role may change. */
@@ -237,4 +243,24 @@ function cannotForward(): SwarmError {
 function undecided(cause: unknown): SwarmError {
   const message = `this manager cannot authorize the caller yet: ${errorMessage(cause)}`;
   return new SwarmError('SWM_UNAVAILABLE', message, { cause });
+}
+
+/**
+ * Has a call end with RESOURCE_EXHAUSTED when a message announces itself as larger than `bytes`, before
+ * any of it is kept. To be called before the call is started. Throws SWM_INTERNAL with a version of
+ * grpc-js that is built otherwise.
+ */
+function limitMessages(call: ServerInterceptingCallInterface, bytes: number): void {
+  const receiver = call as Receiver;
+  const { decoder } = receiver;
+  if (!decoder || !isNumber(decoder.maxReadMessageLength, receiver.maxReceiveMessageSize)) {
+    throw new SwarmError('SWM_INTERNAL', 'this version of grpc-js cannot limit messages by caller');
+  }
+  decoder.maxReadMessageLength = bytes;
+  // After it is decompressed.
+  receiver.maxReceiveMessageSize = bytes;
+}
+
+function isNumber(...values: readonly unknown[]): boolean {
+  return values.every((value) => typeof value === 'number');
 }

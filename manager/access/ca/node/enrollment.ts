@@ -1,3 +1,5 @@
+import { withoutBrackets } from '../../../../common/net/ip-port.ts';
+import { connect } from 'node:tls';
 import { Client, credentials as grpcCredentials } from '@grpc/grpc-js';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { type Clock, sleep, type Timer } from '../../../../common/async/clock.ts';
@@ -21,9 +23,11 @@ import { anchorValidity } from '../pki/trust-anchors.ts';
 import { type CertificateRequest, createCertificateRequest } from '../pki/x509.ts';
 import { anonymousCredentials } from './credentials.ts';
 import { obtainCertificate } from './obtain-certificate.ts';
-import { peerCertificate } from './peer-certificate.ts';
 import { isUnreachable, tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
+
+const TIMEOUT_MS = 5_000;
+
 
 const RPC_TIMEOUT_MS = 5_000;
 const ROUNDS = 5;
@@ -218,4 +222,35 @@ async function fetchRootCa(
   const client = new Client(remote, credentials, GRPC_OPTIONS);
   const options = { clock, timeoutMs: RPC_TIMEOUT_MS, signal };
   return callAndClose(client, CAService.getRootCaCertificate, {}, options);
+}
+
+/**
+ * The certificate that the TLS server at `addr` (host:port) shows, DER. Nothing is verified. Rejects
+ * with SWM_UNAVAILABLE when it shows none within 5 s.
+ */
+export function peerCertificate(
+  clock: Pick<Clock, 'setTimer'>,
+  addr: string,
+  servername: string,
+): Promise<Buffer> {
+  const { hostname, port } = new URL(`tls://${addr}`);
+  const host = withoutBrackets(hostname);
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host, port: Number(port), servername, rejectUnauthorized: false });
+    const fail = (reason: string) => {
+      socket.destroy();
+      reject(new SwarmError('SWM_UNAVAILABLE', `TLS handshake with ${addr} failed: ${reason}`));
+    };
+    const timer = clock.setTimer(TIMEOUT_MS, () => fail(`no answer within ${TIMEOUT_MS / 1000} s`));
+    socket.on('error', (error) => fail(error.message));
+    socket.once('secureConnect', () => {
+      const { raw } = socket.getPeerCertificate();
+      if (raw) resolve(raw);
+      socket.destroy();
+    });
+    socket.once('close', () => {
+      timer.cancel();
+      fail('the connection was closed');
+    });
+  });
 }

@@ -1,4 +1,15 @@
 // The entry of the ACME client, which is loaded when the first host needs it.
+import { type Clock } from '../../../../common/async/clock.ts';
+import { objectOf } from './problem.ts';
+import { renewalTimeIn } from '../renewal.ts';
+import { patchCertificate } from '../records.ts';
+import { DAY_MS, timeOf } from '../../../model/routes/certificates/schedule.ts';
+import { describeProblem, type Json, rejection, textOf } from './problem.ts';
+import { type PlacedOrder } from './place-order.ts';
+import { type OrderContext, pollWhile, post } from './order-context.ts';
+import { type Reply } from './client.ts';
+import { authorize } from './authorize.ts';
+import { type KeyPair } from '../../../../proto/gen/swarm/routes.ts';
 import { within } from '../../../../common/async/deadline.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
@@ -16,12 +27,13 @@ import type { AcmeComponents, Leaf } from '../ports.ts';
 import { storeLeaf } from '../records.ts';
 import { isAccountLost, Registrar } from './account.ts';
 import { AcmeClient, type Signer } from './client.ts';
-import { completeOrder } from './complete-order.ts';
 import { recordFailure } from './failures.ts';
-import { OrderSlots } from './order-slots.ts';
 import { placeOrder } from './place-order.ts';
 import { AcmeError, factsOf } from './problem.ts';
-import { pollRenewalInfo } from './renewal-info.ts';
+
+const STARTING_ORDERS = 5;
+const STARTING_MS = 1_000;
+
 
 const CONCURRENT_POLLS = 4;
 
@@ -143,5 +155,107 @@ export class AcmeIssuer {
       this.#cached = { settings, client, registrar: new Registrar(this.#components, client) };
     }
     return this.#cached;
+  }
+}
+
+/** Takes an order from any state to its certificate. Stores nothing. */
+async function completeOrder(
+  context: OrderContext,
+  { pending, reply }: PlacedOrder,
+): Promise<Leaf> {
+  let order = reply;
+  // An invalid order has its cause in the authorization.
+  if (order.json.status === 'pending' || order.json.status === 'invalid') {
+    await authorize(context, order.json);
+    order = await pollOrder(context, ['pending'], pending.url, await post(context, pending.url));
+  }
+  if (order.json.status === 'ready')
+    order = await post(context, order.json.finalize, { csr: pending.csr });
+  // A lagging replica may still report an earlier status.
+  const { status, error, certificate } = (
+    await pollOrder(context, ['pending', 'ready', 'processing'], pending.url, order)
+  ).json;
+  if (status !== 'valid')
+    throw rejection(
+      `the order failed: ${describeProblem(error) || `its status is "${textOf(status)}"`}`,
+    );
+  return checkedLeaf(context, {
+    chainPem: (await post(context, certificate)).body,
+    keyPem: pending.keyPem,
+  });
+}
+
+async function pollOrder(
+  context: OrderContext,
+  statuses: readonly unknown[],
+  url: string,
+  first: Reply,
+): Promise<Reply> {
+  const isUnfinished = ({ status }: Json): boolean => statuses.includes(status);
+  const reply = await pollWhile(context, isUnfinished, url, first);
+  if (!isUnfinished(reply.json)) return reply;
+  throw new AcmeError(`the order for ${context.host} is still ${reply.json.status} at the CA`);
+}
+
+function checkedLeaf({ pki, host, clock }: OrderContext, pair: KeyPair): Leaf {
+  try {
+    const leaf = pki.readLeaf(pair, host);
+    if (leaf.notAfter.getTime() > clock.now()) return leaf;
+    throw new Error(`it expired at ${leaf.notAfter.toISOString()}; check the leader's clock`);
+  } catch (error) {
+    throw rejection(`the CA sent an unusable certificate: ${textOf(errorMessage(error))}`);
+  }
+}
+
+// ACME Renewal Information, RFC 9773.
+
+const INTERVAL_MS = 6 * HOUR_MS;
+const INTERVAL_MIN_MS = 60_000;
+
+/** Moves a renewal into the CA's window. Resolves with the delay until the next poll. */
+async function pollRenewalInfo(
+  { store, random }: AcmeComponents,
+  client: AcmeClient,
+  { host, ariId }: { readonly host: string; readonly ariId: string },
+  signal: AbortSignal,
+): Promise<number> {
+  const { renewalInfo } = await client.directory(signal);
+  if (!renewalInfo || !ariId) return DAY_MS;
+  const url = `${client.checkUrl(renewalInfo).replace(/\/$/, '')}/${ariId}`;
+  const { json, retryAfterMs = INTERVAL_MS } = await client.get(url, signal);
+  const { start, end } = objectOf(json.suggestedWindow);
+  const window = { start: Date.parse(textOf(start)), end: Date.parse(textOf(end)) };
+  await store.update((tx) => {
+    const record = tx.get('certificate', host);
+    if (record?.issued?.ariId !== ariId || !(window.start < window.end)) return;
+    const time = renewalTimeIn(window, record, record.issued, random);
+    if (time !== timeOf(record.issued.renewAt))
+      patchCertificate(tx, host, { issued: { ...record.issued, renewAt: new Date(time) } });
+  });
+  return Math.min(Math.max(retryAfterMs, INTERVAL_MIN_MS), DAY_MS);
+}
+
+/** Starts a few orders at a time. A slow one soon counts only against the much larger total. */
+class OrderSlots {
+  readonly #clock: Clock;
+  readonly #total = new Semaphore(ROUTE_LIMITS.acmeOrders.max);
+  readonly #starting = new Semaphore(STARTING_ORDERS);
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  async run(signal: AbortSignal, order: () => Promise<void>): Promise<void> {
+    const releaseTotal = await this.#total.acquire(signal);
+    try {
+      const release = await this.#starting.acquire(signal);
+      const timer = this.#clock.setTimer(STARTING_MS, release);
+      await order().finally(() => {
+        timer.cancel();
+        release();
+      });
+    } finally {
+      releaseTotal();
+    }
   }
 }

@@ -17,7 +17,7 @@ import { restoresOfTask } from '../../../model/volumes/restores.ts';
 import { slotCount } from '../../../store/encoding/footprint.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { filterContext } from '../../../workloads/scheduler/context.ts';
-import { volumeClaimFilter } from '../../../workloads/scheduler/filters/volume-claim.ts';
+import { volumeClaimFilter } from '../../../workloads/scheduler/filters/volumes.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';

@@ -1,5 +1,9 @@
 // The checks of a host after DNS.
 
+import { type ReadTx } from '../../../store/types.ts';
+import { routesOfHost } from '../../../model/routes/hosts.ts';
+import { type RouteFault } from '../../../model/routes/fault.ts';
+import { matchesPath, type Route } from '../../../../common/edge/routes/route.ts';
 import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import type { ApiRoute } from '../../../../common/api/routes.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
@@ -25,8 +29,11 @@ import {
 } from '../routes/route-findings.ts';
 import { diagnoseTasks } from '../services/service-findings.ts';
 import { type Outcome, skipped } from './check.ts';
-import { redirectLoop } from './redirect-loop.ts';
 import { addRouteAdvice } from './resolve-host.ts';
+
+/** Browsers follow no more. */
+const REDIRECTS_MAX = 20;
+
 
 const NODE_ERRORS_SHOWN = 5;
 
@@ -155,4 +162,22 @@ function routeText({ route, service }: ServiceRoute): string {
     route.basicAuth && 'basic authentication',
   ].filter(Boolean);
   return `${routeName(route)} -> ${target}${limits.length > 0 ? ` (${limits.join(', ')})` : ''}`;
+}
+
+/** Follows a request for `path` through the redirects that keep its path. */
+function redirectLoop(tx: ReadTx, start: Route, path = start.path): RouteFault | undefined {
+  const hosts = [start.host];
+  let route: Route | undefined = start;
+  while (route?.redirect && !route.stripPrefix && hosts.length <= REDIRECTS_MAX) {
+    const next: string = route.redirect;
+    if (hosts.includes(next)) {
+      return failing(
+        `the redirects form a loop: ${[...hosts, next].join(' -> ')}`,
+        'Give one of these routes a port instead of redirect.',
+      );
+    }
+    hosts.push(next);
+    route = routesOfHost(tx, next).findLast((one) => matchesPath(one.route.path, path))?.route;
+  }
+  return undefined;
 }

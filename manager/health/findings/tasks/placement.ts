@@ -1,3 +1,6 @@
+import { type NodeInfo } from '../../../workloads/scheduler/node-info.ts';
+import { reservationsIn } from '../../../model/specs/sidecars.ts';
+import { spacedBinarySize } from '../../../../common/formats/units.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { plural } from '../../../../common/base/text.ts';
 import type { NodeRejection, Task } from '../../../../proto/gen/swarm/objects.ts';
@@ -7,7 +10,34 @@ import { filterContext } from '../../../workloads/scheduler/context.ts';
 import { explainTask } from '../../../workloads/scheduler/schedule.ts';
 import type { Context } from '../context.ts';
 import { listOf, serviceRef, updateCommand } from '../describe.ts';
-import { shortagesOf } from './shortages.ts';
+
+const MIB = 2 ** 20;
+
+/** `step` is the unit in which a lower reservation is suggested. */
+const RESOURCES = [
+  {
+    field: 'nanoCpus',
+    name: 'CPU',
+    step: 1e7,
+    text: (amount: number): string => `${amount / 1e9} CPUs`,
+    flag: (amount: number): string => `--reserve-cpu ${amount / 1e9}`,
+  },
+  {
+    field: 'memoryBytes',
+    name: 'memory',
+    step: 8 * MIB,
+    text: (amount: number): string => spacedBinarySize(amount),
+    flag: (amount: number): string => `--reserve-memory ${amount / MIB}M`,
+  },
+] as const;
+
+interface Shortage {
+  /** `not enough memory: …`. */
+  readonly text: string;
+  /** A reservation with which all waiting tasks fit. */
+  readonly flag: string;
+}
+
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
 const LINES_PER_FILTER = 3;
@@ -115,4 +145,24 @@ function adviceFor(task: Task, byFilter: readonly NodeRejection[][]): string {
 
 function largestFirst<T>(groups: ReadonlyMap<string, T[]>): T[][] {
   return [...groups.values()].sort((a, b) => b.length - a.length);
+}
+
+/** What `nodes` lack for `tasks`, which share a spec. The scheduler names generic resources itself. */
+function shortagesOf(tasks: readonly Task[], nodes: readonly NodeInfo[]): Shortage[] {
+  return RESOURCES.flatMap(({ field, name, step, text, flag }) => {
+    const wanted = reservationsIn(tasks[0]?.spec)?.[field] ?? 0;
+    const free = nodes
+      .map(({ node, reserved }) =>
+        Math.max(0, (node.description?.resources?.[field] ?? 0) - reserved[field]),
+      )
+      .filter((amount) => amount < wanted);
+    if (free.length === 0) return [];
+    const most = Math.max(...free);
+    const where = free.length < nodes.length ? ' on some nodes' : '';
+    return {
+      text: `not enough ${name}${where}: a task reserves ${text(wanted)}, with at most ${text(most)} free`,
+      // One share stays free, for the next update's new task.
+      flag: flag(Math.floor(most / (tasks.length + 1) / step) * step),
+    };
+  });
 }

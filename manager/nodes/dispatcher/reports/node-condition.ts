@@ -1,3 +1,7 @@
+import { type MtuBlackHole } from '../../../../proto/gen/swarm/types.ts';
+import { DISK_FULL_PERCENT, DISK_RECOVERED_PERCENT } from '../../../model/thresholds.ts';
+import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
+import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
@@ -12,9 +16,17 @@ import { judgesResponses } from '../../../model/routes/response-check.ts';
 import type { ReadTx, Store } from '../../../store/types.ts';
 import type { Session } from '../session.ts';
 import { withDataPathReport, withVxlanSenders } from './data-path-condition.ts';
-import { withDiskState } from './disk-condition.ts';
 import { setNodeState } from './node-records.ts';
-import { withMtuBlackHoles, withUnreachablePeers } from './overlay-condition.ts';
+
+const FEATURE_LEVEL = 3;
+const MTU_FEATURE_LEVEL = 4;
+
+
+const PERCENT_LEVEL = 2;
+const FAULT_LEVEL = 4;
+
+type Report = Partial<Pick<HeartbeatRequest, 'diskUsedPercent' | 'diskFault' | 'raftFailure'>>;
+
 
 /** Between two writes for one session: a node may beat as often as it likes. */
 const MIN_INTERVAL_MS = {
@@ -121,4 +133,71 @@ function writeThrottled(
   });
   // The next heartbeat repeats it.
   written.catch(() => undefined);
+}
+
+/**
+ * The node, if the state of its storage changed. Every heartbeat repeats it, so a downgrade loses
+ * nothing and the required feature level stays.
+ */
+function withDiskState(tx: ReadTx, node: Node, report: Report): Node | undefined {
+  // The first heartbeat of a daemon has no sample yet.
+  const isSampled = report.diskUsedPercent !== undefined || Boolean(report.diskFault);
+  const diskFault = isSampled ? report.diskFault || undefined : node.diskFault;
+  const fullDiskPercent = percentToStore(node, report.diskUsedPercent);
+  const raftFailure =
+    abbreviate(report.raftFailure ?? '', FINDING_LIMITS.raftFailure.max) || undefined;
+  const percent =
+    fullDiskPercent !== node.fullDiskPercent && supportsLevel(tx, PERCENT_LEVEL)
+      ? { fullDiskPercent }
+      : undefined;
+  const hasFaultChanged = diskFault !== node.diskFault || raftFailure !== node.raftFailure;
+  const isCleared = !diskFault && !raftFailure;
+  const faults =
+    hasFaultChanged && (isCleared || supportsLevel(tx, FAULT_LEVEL))
+      ? { diskFault, raftFailure }
+      : undefined;
+  return percent || faults ? { ...node, ...percent, ...faults } : undefined;
+}
+
+/** The usage at which the disk became nearly full: following it would be a write per percent. */
+function percentToStore(
+  { fullDiskPercent }: Node,
+  percent: number | undefined,
+): number | undefined {
+  if (percent === undefined) return fullDiskPercent;
+  if (fullDiskPercent !== undefined)
+    return percent >= DISK_RECOVERED_PERCENT ? fullDiskPercent : undefined;
+  return percent >= DISK_FULL_PERCENT ? Math.min(percent, 100) : undefined;
+}
+
+/**
+ * The node, if the peers that it cannot reach have changed. Every heartbeat repeats them, so a
+ * downgrade loses nothing and the required feature level stays.
+ */
+function withUnreachablePeers(
+  tx: ReadTx,
+  node: Node,
+  reported: readonly string[] = [],
+): Node | undefined {
+  const ids = reported
+    .slice(0, FINDING_LIMITS.unreachablePeers.max)
+    .filter((id) => tx.get('node', id))
+    .sort();
+  if (isDeepStrictEqual(ids, node.unreachablePeers?.ids ?? [])) return undefined;
+  if (ids.length === 0) return { ...node, unreachablePeers: undefined };
+  return supportsLevel(tx, FEATURE_LEVEL) ? { ...node, unreachablePeers: { ids } } : undefined;
+}
+
+/** Likewise, for the paths that drop large packets. */
+function withMtuBlackHoles(
+  tx: ReadTx,
+  node: Node,
+  reported: readonly MtuBlackHole[] = [],
+): Node | undefined {
+  const paths = reported
+    .slice(0, FINDING_LIMITS.mtuBlackHoles.max)
+    .filter(({ nodeId }) => tx.get('node', nodeId));
+  if (isDeepStrictEqual(paths, node.mtuBlackHoles?.paths ?? [])) return undefined;
+  if (paths.length === 0) return { ...node, mtuBlackHoles: undefined };
+  return supportsLevel(tx, MTU_FEATURE_LEVEL) ? { ...node, mtuBlackHoles: { paths } } : undefined;
 }

@@ -1,3 +1,5 @@
+import { type RequestCounts } from '../../../../proto/gen/swarm/samples.ts';
+import { SAMPLE_PERIOD_MS } from '../../../../common/workloads/samples/period.ts';
 import { plural } from '../../../../common/base/text.ts';
 import {
   type CanaryComparison,
@@ -5,7 +7,6 @@ import {
   type VersionFigures,
 } from '../../../../proto/gen/swarm/canary.ts';
 import type { TrafficSample } from '../../../../proto/gen/swarm/samples.ts';
-import { BaselineCheck } from './baseline-check.ts';
 import {
   addCounts,
   type Counts,
@@ -16,9 +17,27 @@ import {
   type Versions,
 } from './counts.ts';
 import { describeErrors, describeLatency, describeNotFound, failedRequests } from './reasons.ts';
-import { restartFailure, type TaskCounts } from './restarts.ts';
 import { TrafficComparison } from './traffic-comparison.ts';
 import { Unanswered } from './unanswered.ts';
+
+interface TaskCounts {
+  readonly tasks: number;
+  readonly restarts: number;
+}
+
+const TOLERATED_RATE_RATIO = 3;
+const MIN_RESTARTS = 2;
+const MIN_RESTARTS_TO_STOP_EARLY = 3;
+
+
+const TOLERATED_EXCESS = 0.1;
+const BATCH_REQUESTS = 20;
+const WINDOW_BATCHES = 25;
+/** If the new version had no share before, errors from the switch onwards are likely its own. */
+const BATCHES_AFTER_SWITCH = 8;
+const BAD_FRACTION = 0.9;
+const MIN_ERRORS = 25;
+
 
 export interface StepInit {
   readonly canaryId: string;
@@ -156,4 +175,62 @@ function figures(counts: Counts, { tasks, restarts }: TaskCounts): VersionFigure
     medianMs: latencyMs(counts, 0.5),
     p95Ms: latencyMs(counts, 0.95),
   };
+}
+
+/**
+ * At 100 % no control group remains, and only its duration tells a bad release from an outage.
+ * The error rate must exceed the old version's previous one in most batches of requests.
+ */
+class BaselineCheck {
+  readonly #maxErrorRate: number;
+  readonly #batchesToStopEarly: number;
+  readonly #areBad: boolean[] = [];
+  #batch = noCounts();
+  #period = -1;
+  #errors = 0;
+
+  constructor(previous: CanaryComparison | undefined) {
+    this.#maxErrorRate = errorRate(previous?.stable ?? noCounts()) + TOLERATED_EXCESS;
+    this.#batchesToStopEarly = previous?.share ? WINDOW_BATCHES : BATCHES_AFTER_SWITCH;
+  }
+
+  add(counts: RequestCounts | undefined, elapsedMs: number): void {
+    addCounts(this.#batch, counts);
+    const period = Math.floor(elapsedMs / SAMPLE_PERIOD_MS);
+    if (this.#batch.requests < BATCH_REQUESTS || period === this.#period) return;
+    this.#areBad.push(errorRate(this.#batch) > this.#maxErrorRate);
+    if (this.#areBad.length > WINDOW_BATCHES) this.#areBad.shift();
+    this.#errors += this.#batch.errors;
+    this.#batch = noCounts();
+    this.#period = period;
+  }
+
+  hasMoreErrors(isComplete: boolean): boolean {
+    const batches = this.#areBad.length;
+    if (this.#errors < MIN_ERRORS || (!isComplete && batches < this.#batchesToStopEarly))
+      return false;
+    return this.#areBad.filter(Boolean).length >= BAD_FRACTION * batches;
+  }
+}
+
+/** A rule, since restarts are too few for a test: the restart delay allows a handful per step. */
+function restartFailure(
+  { stable, canary }: Versions<TaskCounts>,
+  isComplete: boolean,
+): string | undefined {
+  // A shared outage may hit the new tasks first, so stopping early requires a repeated crash.
+  const required = isComplete
+    ? MIN_RESTARTS
+    : Math.max(MIN_RESTARTS_TO_STOP_EARLY, canary.tasks + 1);
+  if (canary.restarts < required) return undefined;
+  if (perTask(canary) <= TOLERATED_RATE_RATIO * perTask(stable)) return undefined;
+  return `the new version had ${describe(canary)}, the old one ${describe(stable)}`;
+}
+
+function perTask({ tasks, restarts }: TaskCounts): number {
+  return restarts / Math.max(1, tasks);
+}
+
+function describe({ tasks, restarts }: TaskCounts): string {
+  return `${plural(restarts, 'restart')} in ${plural(tasks, 'task')}`;
 }

@@ -1,3 +1,5 @@
+import { findShortage } from '../resources.ts';
+import { reservationsIn } from '../../../model/specs/sidecars.ts';
 import { CLUSTER_LIMITS } from '../../../../common/limits/cluster.ts';
 import { taskBytes } from '../../../store/encoding/sizes.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
@@ -24,4 +26,35 @@ export const capacityFilter: Filter = {
     });
   },
   summary: (count) => `limit of tasks per node reached on ${nodes(count)}`,
+};
+
+/** What the task reserves is free on the node. Limits do not count. */
+export const resourceFilter: Filter = {
+  name: 'Resource',
+  prepare(task) {
+    const wanted = reservationsIn(task.spec);
+    if (!wanted) return undefined;
+    if (!wanted.nanoCpus && !wanted.memoryBytes && wanted.generic.length === 0) return undefined;
+    return checkOf(({ node, reserved }) =>
+      findShortage(wanted, node.description?.resources, reserved),
+    );
+  },
+  summary: (count) => `insufficient resources on ${nodes(count)}`,
+};
+
+/** The node has fewer tasks of the service than it may have. */
+export const maxReplicasFilter: Filter = {
+  name: 'MaxReplicas',
+  prepare(task) {
+    const limit = task.spec?.placement?.maxReplicas ?? 0;
+    if (limit === 0) return undefined;
+    return {
+      passes: (info) => info.countOf(task.serviceId) < limit,
+      why: (info) => ({
+        wanted: `at most ${limit} replicas per node`,
+        had: `${info.countOf(task.serviceId)} replicas`,
+      }),
+    };
+  },
+  summary: () => 'max replicas per node limit exceed',
 };

@@ -7,7 +7,7 @@ import {
   expandTemplate,
   sampleScope,
 } from '../../../../common/workloads/tasks/template.ts';
-import { templateViolations } from '../../../../manager/admission/service/templates.ts';
+import { templateViolations } from '../../../../manager/admission/service/task.ts';
 import { refuseNew } from '../../../../manager/admission/violations.ts';
 import { ContainerSpec } from '../../../../proto/gen/swarm/specs.ts';
 import fc from '../../../support/fast-check.ts';

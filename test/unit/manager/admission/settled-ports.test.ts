@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withSettledPorts } from '../../../../manager/admission/service/defaults.ts';
+import { withSettledPorts } from '../../../../manager/admission/service/admit.ts';
 import type { PortConfig } from '../../../../proto/gen/swarm/types.ts';
 import { serviceSpec } from '../control-fixture.ts';
 

@@ -4,7 +4,7 @@ import { TimeSlices } from '../../../../common/async/time-slices.ts';
 import { findByName } from '../../../../manager/admission/stack/specs.ts';
 import { containerOf, nameOf } from '../../../../manager/model/specs/specs.ts';
 import { isUnderWay } from '../../../../manager/model/specs/stack-content.ts';
-import { findStack } from '../../../../manager/stacks/revisions.ts';
+import { findStack } from '../../../../manager/model/specs/stack-content.ts';
 import { stackStatus } from '../../../../manager/stacks/status.ts';
 import type { StackPlanResponse } from '../../../../proto/gen/swarm/control.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../../proto/gen/swarm/control.ts';

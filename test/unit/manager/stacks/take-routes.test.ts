@@ -8,7 +8,7 @@ import { isUnderWay } from '../../../../manager/model/specs/stack-content.ts';
 import { isRunnable, isRunning } from '../../../../manager/model/tasks/tasks.ts';
 import { withStandIns } from '../../../../manager/nodes/dispatcher/routes/stand-ins.ts';
 import { virtualHostOf } from '../../../../manager/nodes/dispatcher/routes/virtual-host.ts';
-import { findStack } from '../../../../manager/stacks/revisions.ts';
+import { findStack } from '../../../../manager/model/specs/stack-content.ts';
 import { UpdateServiceRequest_Rollback as Rollback } from '../../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { RequestOrigin } from '../../../../proto/gen/swarm/origin.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Clock, systemClock } from '../../../../../common/async/clock.ts';
-import { peerCertificate } from '../../../../../manager/access/ca/node/peer-certificate.ts';
+import { peerCertificate } from '../../../../../manager/access/ca/node/enrollment.ts';
 import { SecurityConfig } from '../../../../../manager/access/ca/node/security-config.ts';
 import {
   formatDifference,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withSettledPorts } from '../../../../../manager/admission/service/defaults.ts';
+import { withSettledPorts } from '../../../../../manager/admission/service/admit.ts';
 import { allocatePorts } from '../../../../../manager/workloads/allocator/ports.ts';
 import { Service } from '../../../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, ServiceSpec } from '../../../../../proto/gen/swarm/specs.ts';

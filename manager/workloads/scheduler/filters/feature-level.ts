@@ -1,3 +1,5 @@
+import { ROUTES_FEATURE_LEVEL } from '../../../../common/edge/routes/route.ts';
+import { isRouted } from '../../../../common/edge/routed-ports.ts';
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL as LEVEL } from '../../../../common/edge/allow-lists.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
@@ -21,3 +23,17 @@ export const allowListsFilter: Filter = {
 export function enforcesAllowLists({ description }: Node): boolean {
   return (levelOf(description) ?? 0) >= LEVEL;
 }
+
+/** An earlier release would run a routed task, but drop the proxies' connections to it. */
+export const routesFilter: Filter = {
+  name: 'Routes',
+  prepare(task) {
+    if (!isRouted(task.endpoint?.spec)) return undefined;
+    return checkOf(({ node }) => {
+      const level = levelOf(node.description) ?? 0;
+      if (level >= ROUTES_FEATURE_LEVEL) return undefined;
+      return { wanted: `feature level ${ROUTES_FEATURE_LEVEL} for routes`, had: `level ${level}` };
+    });
+  },
+  summary: (count) => `routes require an upgrade of swarmd on ${nodes(count)}`,
+};

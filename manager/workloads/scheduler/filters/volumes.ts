@@ -1,3 +1,4 @@
+import { checkOf } from './filter.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
@@ -101,3 +102,30 @@ function orRelease(pins: readonly Pin[]): string {
 function nameOf({ nodeName, volume }: Pin): string {
   return `${nodeName}/${volume}`;
 }
+
+/** No volume of the task is held for a move, a backup or a restore. */
+export const holdFilter: Filter = {
+  name: 'VolumeHold',
+  prepare(task, context) {
+    if (!context.mayBeHeld(task)) return undefined;
+    return checkOf(({ node }) => {
+      const hold = context.holdAgainst(task, node.id);
+      return hold && { wanted: `volume ${hold.volume}`, had: `held for ${hold.reason}` };
+    });
+  },
+  summary: (count) => `waiting for a volume move, backup or restore on ${nodes(count)}`,
+};
+
+/** The task's stack may use the volumes that it would get on the node. */
+export const volumeOwnerFilter: Filter = {
+  name: 'VolumeOwner',
+  prepare(task, context) {
+    const { refusalOn } = context.volumeAffinity(task);
+    if (!refusalOn) return undefined;
+    return checkOf(({ node }) => {
+      const had = refusalOn(node.id);
+      return had ? { wanted: "the stack's own or shared volumes", had } : undefined;
+    });
+  },
+  summary: (_count, [first]) => first?.had ?? '',
+};
