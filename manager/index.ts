@@ -34,7 +34,14 @@ export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
 export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
-export type { BackupExecutor, BackupJob, ClusterArchiver, RepositoryKind, RestoreJob, RunRef } from './data/backups/executor.ts';
+export type {
+  BackupExecutor,
+  BackupJob,
+  ClusterArchiver,
+  RepositoryKind,
+  RestoreJob,
+  RunRef,
+} from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
 export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
@@ -73,7 +80,15 @@ export {
 } from './data/recovery/lost-cluster.ts';
 export { recoveryStatus } from './data/recovery/status.ts';
 export { type UsedImage, usedImages } from './data/recovery/used-images.ts';
-export type { Discarded, KeepRequest, Promotion, StandbyCopier, StandbySync, StoredStandby, SyncResult } from './data/standby/copier.ts';
+export type {
+  Discarded,
+  KeepRequest,
+  Promotion,
+  StandbyCopier,
+  StandbySync,
+  StoredStandby,
+  SyncResult,
+} from './data/standby/copier.ts';
 export type {
   AcmeNetwork,
   AcmeRequest,
@@ -98,6 +113,7 @@ export type { DataPorts } from './leader/components.ts';
 export { Manager } from './manager.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
 export { foreignWarnings } from './model/foreign-references.ts';
+export { byLastWrite } from './model/meta.ts';
 export { openedPortWarnings } from './model/networks/open-ports.ts';
 export { clusterLevel, requiredLevel, supportsLevel } from './model/nodes/cluster-level.ts';
 export { splitConstraint } from './model/nodes/constraint.ts';
@@ -150,6 +166,7 @@ export {
   registryOf,
   withContainer,
 } from './model/specs/specs.ts';
+export { contentOf, findStack } from './model/specs/stack-content.ts';
 export { reasonOf, sidecarOf } from './model/tasks/reason.ts';
 export { isRestart } from './model/tasks/restart-policy.ts';
 export { taskName } from './model/tasks/task-name.ts';
@@ -161,7 +178,7 @@ export { homeCopies, snapshotGroup } from './model/volumes/copies/snapshot-group
 export { isStandbyOverdue, standbyAgeMs } from './model/volumes/copies/standby.ts';
 export { copyState, currentCopyOf, stampOf } from './model/volumes/copy-state.ts';
 export { hasManyWriters } from './model/volumes/many-writers.ts';
-export { byLastWrite, phaseName } from './model/volumes/moves.ts';
+export { phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';
 export { copyOwnership, hasOlderNodes } from './model/volumes/ownership.ts';
 export { claimName, resolveClaim } from './model/volumes/resolve-claim.ts';
@@ -176,7 +193,6 @@ export { limitsReport } from './stacks/limits/report.ts';
 export { stackMembers } from './stacks/members.ts';
 export { oneOffStatus } from './stacks/one-off/status.ts';
 export { rollbackTarget, stackState } from './stacks/revisions.ts';
-export { contentOf, findStack } from './model/specs/stack-content.ts';
 export { type StackStatus, stackNames, stackStatus } from './stacks/status.ts';
 export { storedData } from './stacks/stored-data.ts';
 export { withStackLabel } from './stacks/validate.ts';

@@ -1,4 +1,3 @@
-import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { SwarmError } from '../../common/base/errors.ts';
 import type { Random } from '../../common/base/random.ts';
@@ -13,7 +12,6 @@ import { admitFeatures } from './feature-gate.ts';
 export interface ControlContext extends Pacing {
   readonly store: Store;
   readonly members: Pick<ConsensusApi, 'members' | 'confirmRemoval'>;
-  readonly clock: Clock;
   readonly random: Random;
   readonly clusterId: string;
   /** What the operation carries out, when an attempt before this one may have done so already. */

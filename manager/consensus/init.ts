@@ -1,4 +1,3 @@
-import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { SwarmError } from '../../common/base/errors.ts';
 import type { Random } from '../../common/base/random.ts';
@@ -11,7 +10,6 @@ import type { Dialer } from './transport/dial.ts';
 import type { StateMachine } from './types.ts';
 
 export interface ConsensusComponents extends Dialer, Pacing {
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly stateMachine: StateMachine;

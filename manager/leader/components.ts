@@ -1,4 +1,3 @@
-import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Random } from '../../common/base/random.ts';
 import type { Logger } from '../../common/log/logger.ts';
@@ -13,7 +12,6 @@ import type { SendProbe } from '../workloads/response-checks/probe.ts';
 
 /** What the leader needs from the daemon. */
 export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly securityConfig: ManagerSecurity;

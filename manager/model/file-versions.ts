@@ -8,6 +8,7 @@ import {
 } from '../../common/workloads/file-versions.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { FileKind, ReadTx } from '../store/types.ts';
+import { createdAt } from './meta.ts';
 import { owningStack, stacksUsing } from './owners.ts';
 import { resolveObject } from './resolve.ts';
 
@@ -61,8 +62,4 @@ export function namedFile({ spec }: Pick<Config, 'spec'>): NamedFile {
 
 export function versionIn(file: Pick<Config, 'spec'>): ReturnType<typeof versionOf> {
   return versionOf(namedFile(file));
-}
-
-function createdAt(file: Config | undefined): number {
-  return file?.meta?.createdAt?.getTime() ?? 0;
 }

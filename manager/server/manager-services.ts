@@ -1,13 +1,12 @@
-import { type GossipTunnelServer } from '../../proto/gen/swarm/gossip.ts';
-import { byteStream } from '../../common/system/grpc/byte-stream.ts';
+import type { Duplex } from 'node:stream';
 import { Metadata } from '@grpc/grpc-js';
-import { type Duplex } from 'node:stream';
 import { SwarmError } from '../../common/base/errors.ts';
+import { byteStream } from '../../common/system/grpc/byte-stream.ts';
 import { ApiTunnelService } from '../../proto/gen/swarm/api_tunnel.ts';
 import { CAService, NodeCAService } from '../../proto/gen/swarm/ca.ts';
 import { ControlStreamService } from '../../proto/gen/swarm/control.ts';
 import { DispatcherService, ResourceAllocatorService } from '../../proto/gen/swarm/dispatcher.ts';
-import { GossipTunnelService } from '../../proto/gen/swarm/gossip.ts';
+import { type GossipTunnelServer, GossipTunnelService } from '../../proto/gen/swarm/gossip.ts';
 import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
@@ -43,7 +42,6 @@ import { retryingService } from './retrying-service.ts';
 
 /** Hands a tunnel from an authenticated node to the gossip of this manager's node. */
 type AcceptGossipTunnel = (nodeId: string, stream: Duplex) => void;
-
 
 /** What port 2377 needs from the daemon. */
 export interface ServerComponents

@@ -9,13 +9,12 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { isUnderWay } from '../model/specs/stack-content.ts';
+import { findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { isRelevantNodeChange } from '../model/tasks/relevance.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, StoreChange } from '../store/types.ts';
 import { type StackContext, withStackLock } from './new-revision.ts';
 import { startRollback } from './operations.ts';
-import { findStack } from '../model/specs/stack-content.ts';
 import { collectGarbage, removeAll, removeUnused } from './rollout/cleanup.ts';
 import { endRollout, Rollout } from './rollout/rollout.ts';
 

@@ -7,9 +7,9 @@ import { Stack_State as State } from '../../proto/gen/swarm/stacks.ts';
 import { deployerNamesOn, hostnameOf } from '../model/networks/dns-names.ts';
 import { findNetwork } from '../model/networks/networks.ts';
 import { nameOf, networksOf } from '../model/specs/specs.ts';
+import { contentOf, findStack } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
-import { contentOf, findStack } from '../model/specs/stack-content.ts';
 
 /** The DNS names of a stack's services, and of those that its rollout has yet to write. */
 export function declaredNames(tx: ReadTx, stack: string): StackNames {

@@ -7,6 +7,7 @@ import { preStartName, preStartOf } from '../admission/stack/pre-start.ts';
 import { versionIn } from '../model/file-versions.ts';
 import { describeOwner, owningStack, usersOf } from '../model/owners.ts';
 import { nameOf } from '../model/specs/specs.ts';
+import { contentOf, partIds, serviceOf } from '../model/specs/stack-content.ts';
 import { describeTask } from '../model/tasks/task-name.ts';
 import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
@@ -15,7 +16,6 @@ import { FILE_KINDS, fileKey } from './files.ts';
 import { ownMembers } from './ownership.ts';
 import { isLingering } from './progress.ts';
 import { filesOf } from './revisions.ts';
-import { contentOf, partIds, serviceOf } from '../model/specs/stack-content.ts';
 
 export interface ObjectRef {
   readonly kind: Kind;

@@ -13,12 +13,11 @@ import { nextIteration } from '../model/services/jobs.ts';
 import { isUpdating } from '../model/services/update-config.ts';
 import { isJob } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { isUnderWay } from '../model/specs/stack-content.ts';
+import { findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
 import { withWakingUpdate } from '../workloads/services/write-steps.ts';
-import { findStack } from '../model/specs/stack-content.ts';
 
 type Change = (tx: WriteTx, service: Service, now: number) => Service;
 

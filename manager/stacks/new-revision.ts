@@ -34,6 +34,7 @@ import { raiseRequiredLevel, supportsLevel } from '../model/nodes/cluster-level.
 import { OWNERS_FEATURE_LEVEL } from '../model/owners.ts';
 import { handoverDetails } from '../model/routes/handovers.ts';
 import { nameOf } from '../model/specs/specs.ts';
+import { findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { declaresPolicies } from '../model/volumes/copies/declared-policies.ts';
 import { manyWriterMounts } from '../model/volumes/local-volumes.ts';
 import { sizeOf } from '../store/encoding/sizes.ts';
@@ -47,7 +48,6 @@ import type { PlanContext } from './plan-context.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import { appendRevision, deploysOnDemand, splitContent } from './revisions.ts';
-import { findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 

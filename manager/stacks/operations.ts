@@ -26,7 +26,7 @@ import { findByName } from '../admission/stack/specs.ts';
 import { writeOnce } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { isUnderWay } from '../model/specs/stack-content.ts';
+import { contentOf, findStack, isUnderWay, serviceOf } from '../model/specs/stack-content.ts';
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
 import { checkExternalVolumes } from './data/external-volumes.ts';
@@ -45,7 +45,6 @@ import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
 import type { PlanContext } from './plan-context.ts';
 import { authorizePlan } from './policy/requests.ts';
 import { orphansOf, rollbackTarget, stackState } from './revisions.ts';
-import { contentOf, findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { stackCertificateWarnings } from './routes.ts';
 import { checkedModel } from './validate.ts';
 

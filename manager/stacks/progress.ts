@@ -19,6 +19,7 @@ import { isAnswered } from '../model/routes/handovers.ts';
 import { claimOf, routesOf } from '../model/routes/hosts.ts';
 import { isJob, replicasOf } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
+import { serviceOf } from '../model/specs/stack-content.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
@@ -28,7 +29,6 @@ import {
   wantedData,
   writtenData,
 } from './data/writers.ts';
-import { serviceOf } from '../model/specs/stack-content.ts';
 
 /** A write of a rollout. */
 export type Step =

@@ -12,14 +12,13 @@ import { findByName } from '../admission/stack/specs.ts';
 import { healthOf } from '../model/health/convergence.ts';
 import { activeCanary } from '../model/services/canary.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { isUnderWay } from '../model/specs/stack-content.ts';
+import { contentOf, findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
 import { keyOf, serviceKey, stackState } from './revisions.ts';
-import { contentOf, findStack } from '../model/specs/stack-content.ts';
 
 export interface StackStatus {
   readonly object: StackObject;

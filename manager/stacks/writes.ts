@@ -19,6 +19,7 @@ import { withForcedUpdate } from '../model/services/dirty.ts';
 import { isUpdatePaused } from '../model/services/update-config.ts';
 import { isJob } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
+import { serviceOf } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import { insertNetwork } from '../workloads/networks/operations.ts';
@@ -31,7 +32,6 @@ import { findOwned, refuseReplaced } from './ownership.ts';
 import { withoutEntryRoutes } from './plan/taken-routes.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
-import { serviceOf } from '../model/specs/stack-content.ts';
 import { lostRoutes, retainedRoutes } from './routes.ts';
 
 export interface RolloutContext extends WriteContext {

@@ -1,9 +1,7 @@
-import { type Table } from './table.ts';
-import { ZERO_TOTALS } from './service-totals.ts';
 import type { AnyObject } from './kinds.ts';
 import type { Overlay } from './overlay.ts';
-import { addTotals } from './service-totals.ts';
-import { type Tables, tableOf } from './table.ts';
+import { addTotals, ZERO_TOTALS } from './service-totals.ts';
+import { type Table, type Tables, tableOf } from './table.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, ServiceTotals } from './types.ts';
 
 /** The committed state. */

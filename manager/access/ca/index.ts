@@ -19,7 +19,11 @@ export {
   unlockKeyNeeded,
   unlockKeyOf,
 } from './keys/unlock-key.ts';
-export { type ManagerSecurity, SecurityConfig, type SecurityConfigComponents } from './node/security-config.ts';
+export {
+  type ManagerSecurity,
+  SecurityConfig,
+  type SecurityConfigComponents,
+} from './node/security-config.ts';
 export type { Validity } from './pki/clock-skew.ts';
 export { trustBundleOf, wantedIssuer } from './pki/cluster-root.ts';
 export type { ExternalCaComponents } from './pki/external-ca.ts';

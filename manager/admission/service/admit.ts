@@ -1,24 +1,20 @@
-import { disabledOptions } from './options.ts';
-import { withSettledAllowLists } from './allow-lists.ts';
-import { withContainer } from '../../model/specs/specs.ts';
-import { portIdentity } from '../../model/networks/allow-lists.ts';
-import { optionLabel } from '../../../common/workloads/options/labels.ts';
-import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/edge/published-ports.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../common/api/access/roles.ts';
 import { PRE_START_LABEL } from '../../../common/api/stacks/stack.ts';
 import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { bindTargetsOf, isIngressPort, publishedOn } from '../../../common/edge/published-ports.ts';
 import { routeName } from '../../../common/edge/routes/route.ts';
 import { LABEL_TABLE } from '../../../common/workloads/labels/table.ts';
-import { activeOptions } from '../../../common/workloads/options/labels.ts';
+import { activeOptions, optionLabel } from '../../../common/workloads/options/labels.ts';
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
+import { portIdentity } from '../../model/networks/allow-lists.ts';
 import { attachmentsOf, driverOf } from '../../model/networks/networks.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { isJob } from '../../model/specs/modes.ts';
-import { containerOf } from '../../model/specs/specs.ts';
+import { containerOf, withContainer } from '../../model/specs/specs.ts';
 import { refuseTakenName } from '../../store/transaction.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { admitFeatures } from '../feature-gate.ts';
@@ -29,11 +25,16 @@ import { refuseDroppingTakenRoutes, type Taking } from '../routes/handovers.ts';
 import { withSparePorts } from '../routes/old-tasks.ts';
 import { checkRouteSecrets } from '../routes/secrets.ts';
 import { refuseNew, type Violations, violation } from '../violations.ts';
+import { withSettledAllowLists } from './allow-lists.ts';
 import { footprintOverLimits, specOverLimits, totalsOverLimits } from './limits.ts';
-import { autoscaleViolations, withAdmittedCount } from './policies.ts';
-import { admitCanary } from './policies.ts';
-import { validateCronUpdate } from './policies.ts';
-import { withDerivedPolicies } from './policies.ts';
+import { disabledOptions } from './options.ts';
+import {
+  admitCanary,
+  autoscaleViolations,
+  validateCronUpdate,
+  withAdmittedCount,
+  withDerivedPolicies,
+} from './policies.ts';
 import { attachmentViolations, refuseRemovedReferences, resolveReferences } from './references.ts';
 import { sidecarNameConflicts } from './sidecars.ts';
 import { serviceViolations } from './spec.ts';

@@ -1,46 +1,50 @@
-// Derives `canary` and `autoscale` from their labels. Their values in a request are discarded.
+// Admission of the policies that labels give a service: canary, autoscale and cron.
 
-import { isJob } from '../../model/specs/modes.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
-import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import { durationMs } from '../../../common/formats/duration.ts';
-import { parseCronLabels } from '../../../common/formats/cron/settings.ts';
-import { CRON_LABELS, hasSchedule } from '../../../common/formats/cron/labels.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
-import { footprintOverLimits } from './limits.ts';
-import { type Violations, violation } from '../violations.ts';
-import { type ReadTx } from '../../store/types.ts';
-import { stackOf } from '../../store/index-keys.ts';
-import { isKeptAnonymous, servicePolicy } from '../../model/volumes/local-volumes.ts';
-import { mountsIn } from '../../model/specs/specs.ts';
-import { replicasOf } from '../../model/specs/modes.ts';
-import { changesTasks } from '../../model/services/dirty.ts';
-import { stableVersionOf } from '../../model/services/canary.ts';
-import { awake, frozenByData, pinnedDataProblem, rollbackSpec, withKeptCount, withReplicas } from '../../model/services/autoscale.ts';
-import { routesOf } from '../../model/routes/hosts.ts';
-import { type AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
-import { AUTOSCALE_FROZEN, AUTOSCALE_LABEL } from '../../../common/workloads/policies/labels.ts';
-import { formatAutoscale } from '../../../common/workloads/policies/autoscale.ts';
-import { VOLUME_POLICY_LABEL } from '../../../common/data/volume-policy.ts';
-import { nameOf } from '../../model/specs/specs.ts';
-import { isNewRelease } from '../../model/services/dirty.ts';
-import { canaryObstacle } from '../../model/services/canary-obstacle.ts';
-import { activeCanary, hasStableVersion } from '../../model/services/canary.ts';
-import { type Service } from '../../../proto/gen/swarm/objects.ts';
-import { failedPrecondition, invalid } from '../../../common/base/errors.ts';
+import { failedPrecondition, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { closestWord } from '../../../common/base/spelling.ts';
-import { parseAutoscale } from '../../../common/workloads/policies/autoscale.ts';
+import { VOLUME_POLICY_LABEL } from '../../../common/data/volume-policy.ts';
+import { CRON_LABELS, hasSchedule } from '../../../common/formats/cron/labels.ts';
+import { parseCronLabels } from '../../../common/formats/cron/settings.ts';
+import { durationMs } from '../../../common/formats/duration.ts';
+import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { checkLimit } from '../../../common/limits/limit.ts';
+import { formatAutoscale, parseAutoscale } from '../../../common/workloads/policies/autoscale.ts';
 import { parseCanary } from '../../../common/workloads/policies/canary.ts';
 import {
+  AUTOSCALE_FROZEN,
+  AUTOSCALE_LABEL,
   isNoPolicy,
   SERVICE_POLICIES,
   SERVICE_POLICY_LABELS,
   type ServicePolicyName,
 } from '../../../common/workloads/policies/labels.ts';
+import type { AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { containerOf } from '../../model/specs/specs.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import {
+  awake,
+  frozenByData,
+  pinnedDataProblem,
+  rollbackSpec,
+  withKeptCount,
+  withReplicas,
+} from '../../model/services/autoscale.ts';
+import { activeCanary, hasStableVersion, stableVersionOf } from '../../model/services/canary.ts';
+import { canaryObstacle } from '../../model/services/canary-obstacle.ts';
+import { changesTasks, isNewRelease } from '../../model/services/dirty.ts';
+import { isJob, replicasOf } from '../../model/specs/modes.ts';
+import { containerOf, mountsIn, nameOf } from '../../model/specs/specs.ts';
+import { isKeptAnonymous, servicePolicy } from '../../model/volumes/local-volumes.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { type Violations, violation } from '../violations.ts';
+import { footprintOverLimits } from './limits.ts';
 
-/** A label that an older release stored as plain text has no effect until its value changes. */
+/**
+ * Derives `canary` and `autoscale` from their labels. Their values in a request are discarded.
+ * A label that an older release stored as plain text has no effect until its value changes.
+ */
 export function withDerivedPolicies(
   sent: ServiceSpec,
   stored: ServiceSpec | undefined,

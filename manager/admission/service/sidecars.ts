@@ -11,8 +11,7 @@ import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { policyLabelViolations } from '../protection/service.ts';
 import { amountOver, type Violations, violation } from '../violations.ts';
-import { taskViolations } from './task.ts';
-import { templateViolations } from './task.ts';
+import { taskViolations, templateViolations } from './task.ts';
 
 const NAME = /^[\w-]+$/;
 

@@ -36,8 +36,7 @@ import { specOverLimits } from './limits.ts';
 import { networkModeViolations } from './options.ts';
 import { validateCron } from './policies.ts';
 import { sidecarViolations } from './sidecars.ts';
-import { taskViolations } from './task.ts';
-import { templateViolations } from './task.ts';
+import { taskViolations, templateViolations } from './task.ts';
 import { volumePolicyViolations } from './volumes/policy.ts';
 import { writersLabelViolations } from './volumes/writers.ts';
 

@@ -1,12 +1,10 @@
-import { type Annotations } from '../../../proto/gen/swarm/types.ts';
-import { type ContainerSpec, type Mount } from '../../../proto/gen/swarm/specs.ts';
-import { expandTemplate, sampleScope } from '../../../common/workloads/tasks/template.ts';
+import { errorMessage, invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { withoutPolicyLabels } from '../../../common/data/backups/policy-labels.ts';
-import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
-import { invalid } from '../../../common/base/errors.ts';
 import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../../common/formats/units.ts';
-import type { TaskSpec } from '../../../proto/gen/swarm/specs.ts';
+import { expandTemplate, sampleScope } from '../../../common/workloads/tasks/template.ts';
+import type { ContainerSpec, Mount, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type {
+  Annotations,
   GenericResource,
   ResourceRequirements,
   Resources,

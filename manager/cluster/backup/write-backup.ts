@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../../common/async/clock.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { endMarker, packBytes } from '../../../common/formats/tar/writer.ts';
@@ -22,7 +21,6 @@ import {
 const CHUNK_BYTES = 256 * 1024;
 
 export interface BackupComponents extends Pacing {
-  readonly clock: Clock;
   readonly random: Random;
   readonly store: Pick<Store, 'view'>;
   readonly consensus: { capture(): Capture };

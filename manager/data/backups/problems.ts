@@ -8,6 +8,7 @@ import {
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { membersOf } from '../../model/volumes/copies/snapshot-group.ts';
 import {
@@ -17,7 +18,7 @@ import {
   restoreOf,
 } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { byVersion, isBackup, namesOf } from './records.ts';
+import { isBackup, namesOf } from './records.ts';
 import { nextInstant, QUEUE_FULL } from './schedules/schedule.ts';
 import { type Series, seriesAt, seriesOfGroup } from './schedules/series.ts';
 import { targetNamed } from './targets/calls.ts';
@@ -233,6 +234,6 @@ function problem(
 /** A cleanup changes the version of an old run. */
 function byCreation(a: BackupRun, b: BackupRun): number {
   return (
-    (a.meta?.createdAt?.getTime() ?? 0) - (b.meta?.createdAt?.getTime() ?? 0) || byVersion(a, b)
+    (a.meta?.createdAt?.getTime() ?? 0) - (b.meta?.createdAt?.getTime() ?? 0) || byLastWrite(a, b)
   );
 }

@@ -6,9 +6,10 @@ import {
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { isUnfinishedRestore } from '../../model/volumes/restores.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
-import { byVersion, isBackup, namesOf, pendingRuns, unfinishedRuns } from './records.ts';
+import { isBackup, namesOf, pendingRuns, unfinishedRuns } from './records.ts';
 import { isPruneOverdue } from './retention.ts';
 
 function usesRepository({ phase }: BackupRun): boolean {
@@ -29,7 +30,7 @@ export function mayStart(tx: ReadTx, run: BackupRun, now: number): boolean {
   if (sharing.length === 0) return true;
   // Overlapping backups would otherwise keep exclusive work waiting forever.
   const isAwaited = others.some(
-    (other) => isExclusiveType(other) && other.target === run.target && byVersion(other, run) < 0,
+    (other) => isExclusiveType(other) && other.target === run.target && byLastWrite(other, run) < 0,
   );
   return !isAwaited && !isPruneOverdue(tx, run.target, now);
 }

@@ -6,6 +6,7 @@ import {
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { type Copy, releaseHold } from '../holds/holds.ts';
@@ -45,11 +46,6 @@ export function jobKey(run: BackupRun): string {
 export function commonStack(volumes: readonly { readonly stack: string }[]): string {
   const [stack = '', ...others] = new Set(volumes.map((volume) => volume.stack));
   return others.length > 0 ? '' : stack;
-}
-
-/** Oldest first: unlike timestamps, versions compare across leaders. */
-export function byVersion(a: BackupRun, b: BackupRun): number {
-  return (a.meta?.version?.index ?? 0) - (b.meta?.version?.index ?? 0);
 }
 
 export function copiesOfRun(run: BackupRun): Copy[] {
@@ -105,7 +101,7 @@ function recordVerification(tx: WriteTx, run: BackupRun): void {
 /** Scheduled runs go first once they fill half of the records, so that they cannot evict a user's. */
 function trimRecords(tx: WriteTx): void {
   const { max } = BACKUP_RUN_LIMITS.records;
-  const finished = [...tx.all('backupRun')].filter((run) => !isPending(run)).sort(byVersion);
+  const finished = [...tx.all('backupRun')].filter((run) => !isPending(run)).sort(byLastWrite);
   const excess = Math.min(finished.length + 1 - max, TRIMMED_AT_ONCE);
   if (excess <= 0) return;
   const scheduled = finished.filter(({ isScheduled }) => isScheduled);

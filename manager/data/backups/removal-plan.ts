@@ -5,6 +5,7 @@ import { conflict, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { completeGroupOf } from '../../../common/data/backups/groups.ts';
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import { shortBackupId } from '../../../common/data/backups/text.ts';
 import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import {
@@ -63,7 +64,7 @@ export function requireConfirmed({ newest: [first] }: RemovalPlan): void {
   if (!first) return;
   const subject = first.volume ? `volume ${first.volume}` : "the cluster's state";
   throw conflict(
-    `backup ${shortId(first.id)} is the newest of ${subject}`,
+    `backup ${shortBackupId(first.id)} is the newest of ${subject}`,
     'To remove it anyway, add --yes.',
   );
 }
@@ -74,7 +75,7 @@ export function requireUnread(tx: ReadTx, removal: BackupRun): void {
     const id = sharedBackup(removal, restore);
     if (!id) continue;
     throw conflict(
-      `backup ${shortId(id)} is being restored`,
+      `backup ${shortBackupId(id)} is being restored`,
       `Wait for the restore, or run: ${cancelCommand(restore)}`,
     );
   }
@@ -85,7 +86,10 @@ export function requireNoRemoval(tx: ReadTx, restore: BackupRun): void {
   for (const removal of unfinishedRuns(tx)) {
     const id = sharedBackup(removal, restore);
     if (id)
-      throw conflict(`backup ${shortId(id)} is being removed`, 'Choose another with --backup.');
+      throw conflict(
+        `backup ${shortBackupId(id)} is being removed`,
+        'Choose another with --backup.',
+      );
   }
 }
 
@@ -146,10 +150,6 @@ function splitGroups(all: readonly StoredBackup[], removed: readonly StoredBacku
     .filter((one) => snapshots.has(one.snapshotId) && !removed.includes(one))
     .map(
       ({ id, volume }) =>
-        `backup ${shortId(id)} of ${volume} is from the same snapshot: it can then be restored only with --alone, and may expire`,
+        `backup ${shortBackupId(id)} of ${volume} is from the same snapshot: it can then be restored only with --alone, and may expire`,
     );
-}
-
-function shortId(id: string): string {
-  return id.slice(0, 8);
 }

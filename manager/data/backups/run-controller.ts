@@ -4,11 +4,12 @@ import {
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../../controller/controller.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { runBackup } from './backup-runner.ts';
 import { runsAffectedBy } from './queue.ts';
-import { byVersion, namesOf, unfinishedRuns } from './records.ts';
+import { namesOf, unfinishedRuns } from './records.ts';
 import { RUN_LEDGER, type RunComponents, RunSession } from './run-session.ts';
 import { targetNamed } from './targets/calls.ts';
 
@@ -75,5 +76,5 @@ function isViable(tx: ReadTx, id: string): boolean {
 }
 
 function keysOfRuns(runs: BackupRun[]): Key[] {
-  return keysFor('backupRun', runs.filter(({ type }) => type !== Type.RESTORE).sort(byVersion));
+  return keysFor('backupRun', runs.filter(({ type }) => type !== Type.RESTORE).sort(byLastWrite));
 }

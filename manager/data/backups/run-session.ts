@@ -1,4 +1,3 @@
-import type { Clock } from '../../../common/async/clock.ts';
 import { failedPrecondition, isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { safeCount } from '../../../common/base/safe-count.ts';
@@ -27,7 +26,6 @@ import {
 } from './targets/calls.ts';
 
 export interface RunComponents extends ControllerComponents {
-  readonly clock: Clock;
   readonly random: Random;
   readonly backupExecutor?: BackupExecutor | undefined;
   readonly clusterArchiver?: ClusterArchiver | undefined;

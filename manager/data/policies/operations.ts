@@ -1,11 +1,9 @@
-import { admitFeatures } from '../../admission/feature-gate.ts';
-import { SnapshotPolicy } from '../../../proto/gen/swarm/protection.ts';
-import { hasSnapshotOptions } from '../../../common/data/backups/policy.ts';
 import type { PolicyKind } from '../../../common/api/data/volume-policies.ts';
 import { failedPrecondition, invalid, SwarmError } from '../../../common/base/errors.ts';
 import {
   formatPolicyLabels,
   hasHooks,
+  hasSnapshotOptions,
   parsePolicyLabels,
   requireKnownLabel,
 } from '../../../common/data/backups/policy.ts';
@@ -21,10 +19,11 @@ import { checkLimit } from '../../../common/limits/limit.ts';
 import type { Empty } from '../../../proto/gen/swarm/control.ts';
 import {
   type ProtectionSpec,
+  SnapshotPolicy,
   type UpdateVolumePoliciesRequest,
   VolumeProtection,
 } from '../../../proto/gen/swarm/protection.ts';
-import { requireLevel } from '../../admission/feature-gate.ts';
+import { admitFeatures, requireLevel } from '../../admission/feature-gate.ts';
 import { PER_NODE_BACKUPS } from '../../admission/features.ts';
 import { requirePinned, requirePlain, requireTarget } from '../../admission/protection/volume.ts';
 import { type ControlContext, writeOnce } from '../../admission/write.ts';
@@ -220,8 +219,7 @@ function unknownVolume(volume: string): SwarmError {
   });
 }
 
-// `may-shrink` is assigned by itself, so that the snapshot options of a stack keep applying.
-
+/** `may-shrink` is assigned by itself, so that the snapshot options of a stack keep applying. */
 function setMayShrink(tx: WriteTx, volume: string): void {
   const before = tx.get('protection', volume);
   const snapshot = SnapshotPolicy.fromPartial({ ...before?.assigned?.snapshot, mayShrink: true });

@@ -7,11 +7,12 @@ import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { isOwnOrInherited } from '../../model/ancestors.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
-import { ownerName, usesOf } from '../../model/volumes/claims.ts';
+import { ownerName } from '../../model/volumes/claims.ts';
 import { isPerNodeVolume } from '../../model/volumes/copies/per-node.ts';
 import { policiesOf } from '../../model/volumes/copies/protection.ts';
 import { isPlain } from '../../model/volumes/copies/snapshot-group.ts';
-import { narrow, pinnedUsers } from '../../model/volumes/copy-state.ts';
+import { narrow } from '../../model/volumes/copy-state.ts';
+import { isPinnedData } from '../../model/volumes/locate-volume.ts';
 import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import { restoreOf } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -127,7 +128,7 @@ function matchHome(
   const [home, rival] = narrow(
     copies.map(({ claim }) => claim),
     ({ owners }) => owners.length > 0,
-    (claim) => isPinned(tx, claim),
+    (claim) => isPinnedData(tx, claim),
     ({ owners, stamp }) => owners.length === 0 && stamp?.id === latest?.version?.dataId,
   );
   const isAmbiguous = rival !== undefined && latest !== undefined;
@@ -187,12 +188,6 @@ function isAwaitedByServices(
 function unsupported(claim: VolumeClaim): string | undefined {
   if (isBindName(claim.volume)) return BIND_SOURCE;
   return isPlain(claim) ? undefined : DRIVER_OPTIONS;
-}
-
-function isPinned(tx: ReadTx, claim: VolumeClaim): boolean {
-  return (
-    pinnedUsers(claim).length > 0 || usesOf(tx, claim).some(({ volume }) => volume.policy === 'pin')
-  );
 }
 
 /** An older backup from another target must not silently take the place of the latest. */

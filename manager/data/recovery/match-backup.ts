@@ -1,6 +1,7 @@
 // Which of a name's backups holds the data that a record describes. See docs/internals/cluster-backups.md.
 
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import { shortBackupId } from '../../../common/data/backups/text.ts';
 import {
   type CopyVersion,
   dataVersionOf,
@@ -43,7 +44,7 @@ export function matchBackup(
   const doubt = idOf(latest)
     ? 'its backups are of other data, from before it was created again'
     : 'its backups have no data ID and are older than its record, so it was probably created again';
-  return `${doubt}; the latest is ${shortId(latest)}`;
+  return `${doubt}; the latest is ${shortBackupId(latest.id)}`;
 }
 
 export function withNote(backup: ChosenBackup, note: string | false | undefined): ChosenBackup {
@@ -79,7 +80,7 @@ function backupOfRecord(
       return withNote(chosen, home && 'the volume got other data after the state was backed up');
     if (related.length === 0)
       return withNote(chosen, "the backup is from another branch of the volume's history");
-    const skipped = `the newer backup ${shortId(newest)} is from another branch of the volume's history`;
+    const skipped = `the newer backup ${shortBackupId(newest.id)} is from another branch of the volume's history`;
     return withNote(chosen, newest !== chosen && skipped);
   }
   // It may have been restored under another name.
@@ -135,7 +136,7 @@ function emptiedNote(
   const full = earlier.find((one) => hasLostMost(sizeOf(chosen), sizeOf(one))) ?? earlier[0];
   return (
     full &&
-    `the backup is from after the volume lost most of its files: to get the last full one, run "swarmctl backup restore --target ${full.target} --backup ${shortId(full)} ${full.volume}" afterwards`
+    `the backup is from after the volume lost most of its files: to get the last full one, run "swarmctl backup restore --target ${full.target} --backup ${shortBackupId(full.id)} ${full.volume}" afterwards`
   );
 }
 
@@ -145,8 +146,4 @@ function versionOf({ version }: StoredBackup): CopyVersion {
 
 function idOf(backup: StoredBackup): string {
   return versionOf(backup).dataId;
-}
-
-function shortId({ id }: StoredBackup): string {
-  return id.slice(0, 8);
 }

@@ -1,19 +1,18 @@
-import { byAge, stateOf } from '../../model/tasks/tasks.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { containersIn } from '../../../common/workloads/tasks/containers.ts';
-import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
 import type { RecoveryStatus, RecoveryStep } from '../../../common/api/data/recovery.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
+import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { type HealthOptions, healthOf } from '../../model/health/convergence.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { isUpdatePaused } from '../../model/services/update-config.ts';
 import { servingOf } from '../../model/serving.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { nameOf } from '../../model/specs/specs.ts';
-import { isRunnable, isRunning } from '../../model/tasks/tasks.ts';
+import { byAge, isRunnable, isRunning, stateOf } from '../../model/tasks/tasks.ts';
 import { taskVolumes } from '../../model/volumes/claims.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { isLostData, lostDataObstacle } from '../../model/volumes/lost-data.ts';
@@ -22,7 +21,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { currentLosses } from './unrestored.ts';
 
 const REJECTIONS_MAX = 3;
-
 
 type Outcome = Omit<RecoveryStep, 'Name'>;
 

@@ -1,7 +1,6 @@
 import { hostSourceOf, namesSource } from '../../model/routes/certificates/host-certificate.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { isUnderWay } from '../../model/specs/stack-content.ts';
-import { contentOf, findStack } from '../../model/specs/stack-content.ts';
+import { contentOf, findStack, isUnderWay } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 

@@ -7,8 +7,7 @@ import { claimOf, routesOfHost, type ServiceRoute } from '../../model/routes/hos
 import { asServed } from '../../model/routes/redirects.ts';
 import { certificateFault } from '../../model/routes/status.ts';
 import { replicasOf } from '../../model/specs/modes.ts';
-import { isUnderWay } from '../../model/specs/stack-content.ts';
-import { findStack } from '../../model/specs/stack-content.ts';
+import { findStack, isUnderWay } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 

@@ -63,10 +63,6 @@ export function timestamp(ms: number | undefined): string | undefined {
   return ms ? new Date(ms).toISOString() : undefined;
 }
 
-export function createdAt(task: Task): number {
-  return task.meta?.createdAt?.getTime() ?? 0;
-}
-
 /** Splits a message of the form `problem: remedy`, and makes the remedy a sentence. */
 export function splitRemedy(message: string): { problem: string; advice: string } {
   const at = message.lastIndexOf(': ');

@@ -206,7 +206,7 @@ function isInherited(tx: ReadTx, { owner }: TaskVolume, { owners }: VolumeClaim)
   return owners.some(({ service, slot }) => slot === owner.slot && !exists(tx, service));
 }
 
-function isPinnedData(tx: ReadTx, claim: VolumeClaim): boolean {
+export function isPinnedData(tx: ReadTx, claim: VolumeClaim): boolean {
   return (
     pinnedUsers(claim).length > 0 || usesOf(tx, claim).some(({ volume }) => volume.policy === 'pin')
   );

@@ -11,11 +11,6 @@ export function phaseName({ phase }: VolumeMove): VolumeMovePhase {
   return Phase[phase].toLowerCase() as VolumeMovePhase;
 }
 
-/** Oldest first, by last write: unlike timestamps, versions compare across leaders. */
-export function byLastWrite(a: VolumeMove, b: VolumeMove): number {
-  return (a.meta?.version?.index ?? 0) - (b.meta?.version?.index ?? 0);
-}
-
 /** The id of the transfer of one of a move's volumes. */
 export function transferId({ id, volumes }: VolumeMove, volume: string): string {
   return `${id}-${volumes.indexOf(volume)}`;

@@ -5,6 +5,7 @@ import { isSameVersion, isStale } from '../../../common/data/volume-stamp.ts';
 import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { createdAt } from '../meta.ts';
 import { isConfirmed } from './claim-lifecycle.ts';
 import {
   claimVolume,
@@ -172,8 +173,4 @@ function recordUse(tx: WriteTx, claim: VolumeClaim): void {
   if (!user) return;
   const isPinned = user === owner && useOf(tx, user, claim.volume)?.volume.policy !== 'prefer';
   restamp(tx, claim.id, { users: [{ ...user, isPinned }] });
-}
-
-function createdAt({ meta }: VolumeClaim): number {
-  return meta?.createdAt?.getTime() ?? 0;
 }

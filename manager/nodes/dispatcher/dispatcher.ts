@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import type { Startable } from '../../../common/async/startable.ts';
 import type { Pacing } from '../../../common/async/time-slices.ts';
 import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
@@ -75,7 +75,6 @@ export interface Caller {
 export interface DispatcherComponents extends Pacing {
   readonly store: Store;
   readonly membership: Pick<ConsensusApi, 'members' | 'onMembers'>;
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly samples?: Pick<SampleFeed, 'reports'>;

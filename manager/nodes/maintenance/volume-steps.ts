@@ -9,13 +9,14 @@ import {
 } from '../../../proto/gen/swarm/objects.ts';
 import { Placement } from '../../../proto/gen/swarm/specs.ts';
 import { BIND_HINT, moveGroup, planMove } from '../../data/operations/sources/move/plan.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { asReplacement } from '../../model/services/mobility.ts';
 import { ownerName } from '../../model/volumes/claims.ts';
 import { standbyOf } from '../../model/volumes/copies/standby.ts';
 import { hasStamps, isInTheWay } from '../../model/volumes/copy-state.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
-import { byLastWrite, isActive, phaseName } from '../../model/volumes/moves.ts';
+import { isActive, phaseName } from '../../model/volumes/moves.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { contextAfterMove } from '../../workloads/scheduler/context.ts';

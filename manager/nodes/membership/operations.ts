@@ -1,4 +1,3 @@
-import { type MemberStatus } from '../../consensus/types.ts';
 import { X509Certificate } from 'node:crypto';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import type {
@@ -9,9 +8,8 @@ import type {
 import type { BlacklistedCertificate, Cluster, Node } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
-import { admitNode } from '../../admission/node.ts';
+import { admitNode, refuseLosingEntry } from '../../admission/node.ts';
 import { required } from '../../admission/required.ts';
-import { refuseLosingEntry } from '../../admission/routes/entry-nodes.ts';
 import {
   type ControlContext,
   now,
@@ -19,6 +17,7 @@ import {
   updateObject,
   writeOnce,
 } from '../../admission/write.ts';
+import type { MemberStatus } from '../../consensus/types.ts';
 import { changedStatus } from '../../model/task-status.ts';
 import { hasEnded } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';

@@ -1,15 +1,9 @@
 // Says for each writable mount of a stack where its data is, and what a rollout does with it.
 
-import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
-import { forbidsOverlap, type LocalVolume } from '../../model/volumes/local-volumes.ts';
-import { hasClients, replicasOf } from '../../model/specs/modes.ts';
-import { changesTasks } from '../../model/services/dirty.ts';
-import { serviceKey } from '../revisions.ts';
-import { claimName } from '../../model/volumes/resolve-claim.ts';
-import { truncatedList } from '../../../common/base/text.ts';
-import { groupBy } from '../../../common/base/group-by.ts';
 import { type DataOutcome, RESEEDED_NOTE } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
+import { truncatedList } from '../../../common/base/text.ts';
 import { SEED_LABEL } from '../../../common/data/volume-policy.ts';
 import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -17,17 +11,24 @@ import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
 import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
 import { isActive, isInvalid } from '../../model/nodes/nodes.ts';
+import { changesTasks } from '../../model/services/dirty.ts';
+import { hasClients, replicasOf } from '../../model/specs/modes.ts';
 import { mountsIn } from '../../model/specs/specs.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
 import {
   dataName,
+  forbidsOverlap,
   isOnNodeDisk,
+  type LocalVolume,
   type SlotTask,
   serviceVolumes,
 } from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
+import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
+import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { PlanContext } from '../plan-context.ts';
+import { serviceKey } from '../revisions.ts';
 import { checkPlacement } from './data-problems.ts';
 import {
   localCopies,

@@ -11,6 +11,7 @@ import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.t
 import { preStartOf } from '../../admission/stack/pre-start.ts';
 import { findByName } from '../../admission/stack/specs.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import {
   describeWritten,
@@ -22,7 +23,6 @@ import {
 } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { keyOf } from '../revisions.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 import { entryPortHolders } from '../routes.ts';
 import { WaitGraph } from './order.ts';
 import { portHolders } from './plan-service.ts';

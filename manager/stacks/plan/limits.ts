@@ -13,6 +13,7 @@ import { heldPortKey } from '../../admission/service/published-ports.ts';
 import { growthOf, type Writes, writesOf } from '../../admission/stack/entry-writes.ts';
 import { preStartName, preStartOf } from '../../admission/stack/pre-start.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import {
   allowedUse,
   formatAmount,
@@ -32,7 +33,6 @@ import {
 } from '../../model/stack-limits/use.ts';
 import type { PlanContext } from '../plan-context.ts';
 import { awaitedKeys, keyOf } from '../revisions.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 import type { Fate } from './handover.ts';
 import { dependenciesFirst } from './order.ts';
 

@@ -19,6 +19,7 @@ import { isUpdatePaused } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { isRunnable } from '../../model/tasks/tasks.ts';
 import {
   policyMounts,
@@ -28,7 +29,6 @@ import {
 import type { ReadTx } from '../../store/types.ts';
 import { findOwned } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 
 export interface ServicePlan {
   readonly entry: StackEntry;

@@ -26,13 +26,20 @@ import { stableVersionOf } from '../../model/services/canary.ts';
 import { scheduleWarnings } from '../../model/specs/cron-day-rule.ts';
 import { containerNamed, mapContainers, qualifiedNames } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import type { FileKind } from '../../store/types.ts';
 import { writtenData } from '../data/writers.ts';
 import { FileVersions, type FileWrite, fileKey } from '../files.ts';
 import { findOwned, ownMembers } from '../ownership.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { awaitedKeys, type ContentDraft, filesOf, keyOf, networksOf, serviceKey } from '../revisions.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
+import {
+  awaitedKeys,
+  type ContentDraft,
+  filesOf,
+  keyOf,
+  networksOf,
+  serviceKey,
+} from '../revisions.ts';
 import { withPlannedRoutes } from '../routes.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';

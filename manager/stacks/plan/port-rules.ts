@@ -10,9 +10,9 @@ import {
 import { findByName } from '../../admission/stack/specs.ts';
 import { openedPortWarnings } from '../../model/networks/open-ports.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 import { portHolders } from './plan-service.ts';
 
 /** The entries of an earlier revision, with the allow lists that a rollback does not undo. */

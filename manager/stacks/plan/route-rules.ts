@@ -7,9 +7,9 @@ import { byName, findByName } from '../../admission/stack/specs.ts';
 import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 
 /** The entries of an earlier revision, with the parts of their routes that a rollback does not undo. */
 export function* withCurrentRouteRules(

@@ -9,6 +9,7 @@ import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { findByName, mergedSpec } from '../../admission/stack/specs.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import {
   hasOneSlot,
   isOnNodeDisk,
@@ -20,7 +21,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { colocate, eligibleNodes, type Group, type Member } from '../data/colocation.ts';
 import { writtenData } from '../data/writers.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 
 interface PlannedMember extends Member {
   readonly service: Service;

@@ -12,6 +12,7 @@ import { findByName } from '../../admission/stack/specs.ts';
 import { hasHostPorts, replicasOf } from '../../model/specs/modes.ts';
 import { mapContainers } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import {
   isOnNodeDisk,
   labelledPolicy,
@@ -19,7 +20,6 @@ import {
   volumeMounts,
 } from '../../model/volumes/local-volumes.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 
 /** By their keys in a Compose file. Snapshot hooks are commands of one release, and roll back with it. */
 const SETTINGS: Readonly<Record<string, (label: string) => boolean>> = {

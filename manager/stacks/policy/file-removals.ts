@@ -14,10 +14,10 @@ import { judge } from '../../admission/policy/judge.ts';
 import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { contentOf, serviceOf } from '../../model/specs/stack-content.ts';
 import type { FileKind } from '../../store/types.ts';
 import { fileKey } from '../files.ts';
 import { filesOf } from '../revisions.ts';
-import { contentOf, serviceOf } from '../../model/specs/stack-content.ts';
 
 /** These decide which stack's removal or garbage collection deletes a file. */
 const LIFETIME_LABELS = [STACK_LABEL, VERSION_OF_LABEL];

@@ -21,13 +21,13 @@ import {
   owningStack,
 } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { contentOf, findStack, serviceOf } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { FILE_KINDS } from '../files.ts';
 import { ownMembers } from '../ownership.ts';
 import type { StackPlan } from '../plan/plan.ts';
 import { rollbackTarget } from '../revisions.ts';
-import { contentOf, findStack, serviceOf } from '../../model/specs/stack-content.ts';
 import { withoutLostRoutes, withPlannedRoutes } from '../routes.ts';
 import { withStackLabel } from '../validate.ts';
 import { revisionUseViolations } from './file-removals.ts';

@@ -9,8 +9,8 @@ import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
 import { findByName } from '../../admission/stack/specs.ts';
 import { nameOf } from '../../model/specs/specs.ts';
-import type { ReadTx } from '../../store/types.ts';
 import { serviceOf } from '../../model/specs/stack-content.ts';
+import type { ReadTx } from '../../store/types.ts';
 
 interface RolloutKind {
   readonly isRollback: boolean;

@@ -10,12 +10,12 @@ import {
 import { activeCanary, rejectedCanary } from '../../model/services/canary.ts';
 import { isNewRelease } from '../../model/services/dirty.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { contentOf } from '../../model/specs/stack-content.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { RolloutPolicy } from '../policy/rollout-policy.ts';
 import { keyOf } from '../revisions.ts';
-import { contentOf } from '../../model/specs/stack-content.ts';
 import { retainsRoutes } from '../routes.ts';
 import { describeFailure } from '../status.ts';
 import {

@@ -11,12 +11,12 @@ import {
 } from '../../../proto/gen/swarm/stacks.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { serviceOf } from '../../model/specs/stack-content.ts';
 import { byAge, hasEnded, isRunnable, mayBeRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
 import { holderKeys, keyOf } from '../revisions.ts';
-import { serviceOf } from '../../model/specs/stack-content.ts';
 
 export interface DueStep {
   readonly entry: StackEntry;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { invalid } from '../../../common/base/errors.ts';
 import {
   contains,
   formatIp,
@@ -14,7 +15,7 @@ import type { IPAMConfig } from '../../../proto/gen/swarm/types.ts';
 import { isEnlarged, networkName } from '../../model/networks/networks.ts';
 import { describeTask } from '../../model/tasks/task-name.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { AddressesExhausted, addressTaken, invalidRequest } from './errors.ts';
+import { AddressesExhausted, addressTaken } from './errors.ts';
 import { readPosition, writePosition } from './position.ts';
 import { type NodeClaim, preempt, preemptible } from './preemption.ts';
 
@@ -154,7 +155,7 @@ export function takeRequested(
   if (chosen.every((addresses) => isDeepStrictEqual(addresses, first))) return first;
   const ipv6 = first.find((address) => address.includes(':'));
   const [ipv4 = ''] = first;
-  throw invalidRequest(
+  throw invalid(
     `the addresses ${requested.join(' and ')} are not a dual-stack pair: ${ipv4} is paired with ${ipv6}`,
   );
 }
@@ -214,7 +215,7 @@ function checkedRequest(
 ): string[] {
   const asked = askedIp(requested);
   if (!asked) {
-    throw invalidRequest(`invalid address ${requested} for network ${networkName(network)}`);
+    throw invalid(`invalid address ${requested} for network ${networkName(network)}`);
   }
   const ip = heldIp(pools, asked);
   const text = formatIp(ip ?? asked);
@@ -224,14 +225,14 @@ function checkedRequest(
     const subnets = pools
       .flatMap(({ config, ipv6 }) => [config.subnet, ipv6 ?? []].flat())
       .join(', ');
-    throw invalidRequest(
+    throw invalid(
       `address ${text} is not in network ${networkName(network)}, whose subnets are ${subnets}`,
     );
   }
   const { first, last } = hosts(pool.subnet);
   if (ip.family === 6 && ip.value > last) {
     const most = formatIp({ family: 6, value: last });
-    throw invalidRequest(
+    throw invalid(
       `address ${text} cannot be assigned: the assignable addresses of ${pool.config.subnet} end at ${most}`,
     );
   }
@@ -254,7 +255,7 @@ function refuseUnpairedIpv6(pools: readonly Pool[], asked: Ip): void {
       ipv4: config.subnet,
       ipv6,
     });
-    throw invalidRequest(
+    throw invalid(
       `address ${formatIp(asked)} cannot be assigned: each address of ${ipv6} is paired with one of ${config.subnet}, so the range ends at ${most}`,
     );
   }

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../../common/base/errors.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import {
@@ -8,14 +8,9 @@ import {
   networkName,
 } from '../../model/networks/networks.ts';
 
-/** A request for addresses or ids that can never be met as it is. */
-export function invalidRequest(message: string, hint?: string): SwarmError {
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, hint ? { hint } : {});
-}
-
 export function poolOverlap(wanted: string, other: string, network: Network | undefined) {
   const whose = network ? ` of network ${describeNetwork(network)}` : '';
-  return invalidRequest(
+  return invalid(
     'invalid pool request: Pool overlaps with other one on this address space: ' +
       `${wanted} overlaps ${other}${whose}`,
     'Choose another subnet with --subnet, or omit the option.',

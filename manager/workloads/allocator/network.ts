@@ -1,3 +1,4 @@
+import { invalid } from '../../../common/base/errors.ts';
 import {
   contains,
   formatIp,
@@ -13,7 +14,7 @@ import { type IPAMConfig, IPFamily } from '../../../proto/gen/swarm/types.ts';
 import { driverOf, isIngress, isOverlay } from '../../model/networks/networks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { hosts, rangeOf } from './addresses.ts';
-import { invalidRequest, poolOverlap } from './errors.ts';
+import { poolOverlap } from './errors.ts';
 import { defaultIngressSubnet, nextIngressSubnet, nextSubnet, refuseOverlap } from './subnets.ts';
 import { takeVxlanIds, VXLAN_IDS_OPTION } from './vni.ts';
 
@@ -45,9 +46,9 @@ export function allocateNetwork(tx: WriteTx, network: Network): Network {
 /** The ingress network with one more IPv4 subnet, `wanted` or else a free one, and its IPv6 pair if it needs one. */
 export function withAddedSubnet(tx: ReadTx, network: Network, wanted: string): Network {
   const subnet = wanted ? checkedSubnet(wanted) : nextIngressSubnet(tx);
-  if (subnet.family !== 4) throw invalidRequest(`invalid subnet ${wanted}: it must be IPv4`);
+  if (subnet.family !== 4) throw invalid(`invalid subnet ${wanted}: it must be IPv4`);
   if (UNUSABLE.some((range) => overlaps(range, subnet))) {
-    throw invalidRequest(
+    throw invalid(
       `invalid subnet ${wanted}: it has loopback, link-local, multicast or reserved addresses`,
     );
   }
@@ -95,20 +96,18 @@ function allocateIpv6(tx: ReadTx, wanted: readonly IPAMConfig[]): IPAMConfig {
   const [config, ...more] = wanted;
   if (more.length > 0) {
     const found = wanted.map(({ subnet }) => subnet).join(' and ');
-    throw invalidRequest(`an IPv6-only network must have exactly one subnet, got ${found}`);
+    throw invalid(`an IPv6-only network must have exactly one subnet, got ${found}`);
   }
   const subnet = config?.subnet ? checkedSubnet(config.subnet) : nextSubnet(tx, 6);
   const text = formatSubnet(subnet);
   if (subnet.family === 4) {
-    throw invalidRequest(`invalid subnet ${text}: IPv4 has not been enabled for this network`);
+    throw invalid(`invalid subnet ${text}: IPv4 has not been enabled for this network`);
   }
   refuseOverlap(tx, subnet);
   const completed = complete(config, subnet);
   const most = formatIp({ family: 6, value: hosts(subnet).last });
   if ((parseSubnet(completed.range)?.first ?? 0n) > hosts(subnet).last) {
-    throw invalidRequest(
-      `invalid ip-range ${completed.range}: the addresses of ${text} end at ${most}`,
-    );
+    throw invalid(`invalid ip-range ${completed.range}: the addresses of ${text} end at ${most}`);
   }
   return completed;
 }
@@ -120,14 +119,12 @@ function checkPairs(configs: readonly IPAMConfig[]): void {
   const [ipv4, ipv6] = [subnetsOf(IPFamily.IPV4), subnetsOf(IPFamily.IPV6)];
   if (ipv6.length > 0 && ipv6.length !== ipv4.length) {
     const found = `${ipv4.join(', ')} and ${ipv6.join(', ')}`;
-    throw invalidRequest(
-      `a dual-stack network must have as many IPv6 as IPv4 subnets, got ${found}`,
-    );
+    throw invalid(`a dual-stack network must have as many IPv6 as IPv4 subnets, got ${found}`);
   }
   for (const [index, subnet] of ipv6.entries()) {
     const other = ipv4[index] ?? '';
     if (canPairAll({ ipv4: other, ipv6: subnet })) continue;
-    throw invalidRequest(`invalid subnet ${subnet}: it has fewer addresses than ${other}`);
+    throw invalid(`invalid subnet ${subnet}: it has fewer addresses than ${other}`);
   }
 }
 
@@ -138,7 +135,7 @@ function checkRanges(configs: readonly IPAMConfig[]): void {
     const ipv4 = own.range || own.subnet;
     const [start = '', prefix] = ipv4.split('/');
     const paired = pairedIpv6Of(start, { ipv4: own.subnet, ipv6: ipv6[index]?.subnet ?? '' });
-    throw invalidRequest(
+    throw invalid(
       `invalid ip-range ${ipv6[index]?.range}: none of its addresses has the same offset in its ` +
         `subnet as an address of ${ipv4}, which an overlay requires; ` +
         `choose a range within ${paired}/${Number(prefix) + 96}, or omit it`,
@@ -148,16 +145,16 @@ function checkRanges(configs: readonly IPAMConfig[]): void {
 
 function checkedSubnet(text: string): Subnet {
   const subnet = parseSubnet(text);
-  if (!subnet) throw invalidRequest(`invalid subnet ${text}: it must be in CIDR notation`);
+  if (!subnet) throw invalid(`invalid subnet ${text}: it must be in CIDR notation`);
   const masked = formatSubnet(subnet);
   if (parseIp(text.split('/')[0] as string)?.value !== subnet.first) {
-    throw invalidRequest(`invalid subnet ${text}: it should be ${masked}`);
+    throw invalid(`invalid subnet ${text}: it should be ${masked}`);
   }
   if (isOrdinal(text)) {
-    throw invalidRequest(`invalid subnet ${text}: addresses that begin with 0 are reserved`);
+    throw invalid(`invalid subnet ${text}: addresses that begin with 0 are reserved`);
   }
   if (subnet.last - subnet.first < 3n) {
-    throw invalidRequest(`invalid subnet ${text}: it is too small for a gateway and a task`);
+    throw invalid(`invalid subnet ${text}: it is too small for a gateway and a task`);
   }
   return subnet;
 }
@@ -166,7 +163,7 @@ function checkedSubnet(text: string): Subnet {
 function freeSubnet(tx: ReadTx, config: IPAMConfig, taken: readonly Subnet[]): Subnet {
   const family = config.family === IPFamily.IPV6 ? 6 : 4;
   if (taken.some((subnet) => subnet.family === family)) {
-    throw invalidRequest('a network with several subnets must specify each of them');
+    throw invalid('a network with several subnets must specify each of them');
   }
   return nextSubnet(tx, family);
 }
@@ -188,18 +185,18 @@ function complete(config: IPAMConfig | undefined, subnet: Subnet): IPAMConfig {
 
 function refuseOutside(what: string, address: string, subnet: Subnet): void {
   const ip = parseIp(address);
-  if (!ip) throw invalidRequest(`invalid ${what} ${address}: it is not an IP address`);
+  if (!ip) throw invalid(`invalid ${what} ${address}: it is not an IP address`);
   if (!contains(subnet, ip)) {
-    throw invalidRequest(`invalid ${what} ${address}: it is not in subnet ${formatSubnet(subnet)}`);
+    throw invalid(`invalid ${what} ${address}: it is not in subnet ${formatSubnet(subnet)}`);
   }
 }
 
 function checkedRange(text: string, subnet: Subnet): string {
   const range = parseSubnet(text);
-  if (!range) throw invalidRequest(`invalid ip-range ${text}: it must be in CIDR notation`);
+  if (!range) throw invalid(`invalid ip-range ${text}: it must be in CIDR notation`);
   const inside = range.family === subnet.family;
   if (!inside || range.first < subnet.first || range.last > subnet.last) {
-    throw invalidRequest(`invalid ip-range ${text}: it is not in subnet ${formatSubnet(subnet)}`);
+    throw invalid(`invalid ip-range ${text}: it is not in subnet ${formatSubnet(subnet)}`);
   }
   return formatSubnet(range);
 }

@@ -1,3 +1,4 @@
+import { invalid } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { bindTargetsOf, isIngressPort, mayConflict } from '../../../common/edge/published-ports.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -5,7 +6,6 @@ import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
 import { portKey } from '../../model/networks/networks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { dynamicPorts, type PortChooser } from './dynamic-ports.ts';
-import { invalidRequest } from './errors.ts';
 
 /**
  * The ports of a service as they are published. Explicit ones are checked against every other
@@ -38,7 +38,7 @@ function isExplicit(port: PortConfig): boolean {
 function refuseDuplicates(ports: readonly PortConfig[]): void {
   const explicit = ports.filter((port) => isIngressPort(port) && isExplicit(port)).map(portKey);
   if (new Set(explicit).size < explicit.length) {
-    throw invalidRequest('EndpointSpec: duplicate published ports provided');
+    throw invalid('EndpointSpec: duplicate published ports provided');
   }
 }
 
@@ -55,7 +55,7 @@ function refuseTaken(tx: ReadTx, service: Service, port: PortConfig): void {
     const how = ingress ? 'an ingress port' : 'a host-published port';
     const places = bindTargetsOf(ingress ?? port);
     const where = places ? ` on ${places.join(' and ')}` : '';
-    throw invalidRequest(
+    throw invalid(
       `port '${port.publishedPort}' is already in use by service '${name}' (${other.id}) as ${how}${where}`,
     );
   }

@@ -1,7 +1,7 @@
+import { invalid } from '../../../common/base/errors.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { describeNetwork } from '../../model/networks/networks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
-import { invalidRequest } from './errors.ts';
 import { readPosition, writePosition } from './position.ts';
 
 /** The option of the overlay driver that holds a network's VXLAN ids, one per IPv4 subnet. */
@@ -22,7 +22,7 @@ export function takeVxlanIds(tx: WriteTx, network: Network, count: number): numb
   const wanted = vxlanIdsOf(network.spec?.driverConfig?.options);
   for (const id of wanted) refuseUnusable(id, owners);
   if (new Set(wanted).size < wanted.length) {
-    throw invalidRequest(`vxlan ids ${wanted.join(',')} contain duplicates`);
+    throw invalid(`vxlan ids ${wanted.join(',')} contain duplicates`);
   }
   const ids = [...wanted];
   while (ids.length < count) {
@@ -44,11 +44,11 @@ function vxlanIdOwners(tx: ReadTx, except: string): Map<number, Network> {
 
 function refuseUnusable(id: number, owners: Map<number, Network>): void {
   if (!Number.isInteger(id) || id < 0 || id > LAST) {
-    throw invalidRequest(`invalid vxlan id value ${id} passed: it must be between 0 and ${LAST}`);
+    throw invalid(`invalid vxlan id value ${id} passed: it must be between 0 and ${LAST}`);
   }
   const owner = owners.get(id);
   if (owner) {
-    throw invalidRequest(`vxlan id ${id} is already in use by network ${describeNetwork(owner)}`);
+    throw invalid(`vxlan id ${id} is already in use by network ${describeNetwork(owner)}`);
   }
 }
 
@@ -60,5 +60,5 @@ function nextFree(tx: ReadTx, isTaken: (id: number) => boolean): number {
     const id = FIRST_AUTOMATIC + ((last - FIRST_AUTOMATIC + step) % span);
     if (!isTaken(id)) return id;
   }
-  throw invalidRequest('every VXLAN id is in use');
+  throw invalid('every VXLAN id is in use');
 }

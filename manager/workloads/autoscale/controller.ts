@@ -6,27 +6,22 @@ import {
   type Attempt,
   CLUSTER,
   type Controller,
-  type ControllerComponents,
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
 import { isSleeping } from '../../model/services/autoscale.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
-import type { SampleFeed } from '../samples/sample-feed.ts';
+import type { SampleComponents } from '../samples/sample-feed.ts';
 import { TrafficCoverage } from './coverage.ts';
 import { ServiceScaler } from './service-scaler.ts';
 import { applyScale, type ScaleWrite } from './write.ts';
-
-export interface AutoscalerComponents extends ControllerComponents {
-  readonly samples: SampleFeed;
-}
 
 const WAKE_UP = { replicas: 1, reason: 'woken by a request', demands: [] };
 
 /** The cluster's key evaluates all awake services once per sample period. A service's key wakes it. */
 export class Autoscaler implements Controller {
   readonly name = 'autoscaler';
-  readonly #components: AutoscalerComponents;
+  readonly #components: SampleComponents;
   /** By service ID. */
   readonly #scalers = new Map<string, ServiceScaler>();
   /** By entry node: the services in its latest report. */
@@ -36,7 +31,7 @@ export class Autoscaler implements Controller {
   #isStale = false;
   #evaluatedAt = -Infinity;
 
-  constructor(components: AutoscalerComponents) {
+  constructor(components: SampleComponents) {
     this.#components = components;
   }
 

@@ -1,24 +1,27 @@
-import { countAvailable, takeAddresses } from '../allocator/addresses.ts';
-import { isRunning } from '../../model/tasks/tasks.ts';
-import { startsWithoutLeader } from '../../model/services/wake-reserve.ts';
-import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
-import { isOverlay } from '../../model/networks/networks.ts';
-import { type ReservedAddresses, type WakeReserve } from '../../../proto/gen/swarm/autoscale.ts';
-import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
-import { levelOf } from '../../../common/cluster/feature-level.ts';
 import { elide } from '../../../common/base/text.ts';
+import { levelOf } from '../../../common/cluster/feature-level.ts';
+import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import { SERVICE_POLICY_LIMITS as LIMITS } from '../../../common/limits/service-policies.ts';
-import type { ScaleDecision, ScaleLimit } from '../../../proto/gen/swarm/autoscale.ts';
+import type {
+  ReservedAddresses,
+  ScaleDecision,
+  ScaleLimit,
+  WakeReserve,
+} from '../../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { isOverlay } from '../../model/networks/networks.ts';
+import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
 import { scaledTo } from '../../model/services/autoscale.ts';
+import { startsWithoutLeader } from '../../model/services/wake-reserve.ts';
 import { replicasOf } from '../../model/specs/modes.ts';
+import { isRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { countAvailable, takeAddresses } from '../allocator/addresses.ts';
 import { ceilingOf, hasOneOffJob, mayScaleDown } from './bounds.ts';
 import type { Recommendation } from './recommender.ts';
 
 /** A network with fewer free addresses keeps them for tasks. */
 const MIN_FREE_ADDRESSES = 32;
-
 
 export interface ScaleWrite {
   /** As it was evaluated. */

@@ -1,24 +1,14 @@
 import { CanaryStatus, CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { SampleReport } from '../../../proto/gen/swarm/samples.ts';
-import {
-  type Attempt,
-  type Controller,
-  type ControllerComponents,
-  type Key,
-  keysFor,
-} from '../../controller/controller.ts';
+import { type Attempt, type Controller, type Key, keysFor } from '../../controller/controller.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { activeCanary, canaryReplicas } from '../../model/services/canary.ts';
 import { endedByItself, hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
-import type { SampleFeed } from '../samples/sample-feed.ts';
+import type { SampleComponents } from '../samples/sample-feed.ts';
 import { CanaryMonitor, type Decision } from './monitor.ts';
 import { failed, passed, withProgress } from './transitions.ts';
-
-export interface CanaryControllerComponents extends ControllerComponents {
-  readonly samples: SampleFeed;
-}
 
 const TICK_MS = 1_000;
 const SUSPENDED = {
@@ -31,11 +21,11 @@ const SUSPENDED = {
 /** Feeds samples to the active canaries and commits their decisions. The orchestrator runs their tasks. */
 export class CanaryController implements Controller {
   readonly name = 'canaries';
-  readonly #components: CanaryControllerComponents;
+  readonly #components: SampleComponents;
   /** By service ID. */
   readonly #monitors = new Map<string, CanaryMonitor>();
 
-  constructor(components: CanaryControllerComponents) {
+  constructor(components: SampleComponents) {
     this.#components = components;
   }
 

@@ -1,6 +1,7 @@
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { createdAt } from '../../model/meta.ts';
 import { hasRestrictedPort } from '../../model/networks/allow-lists.ts';
 import { satisfies } from '../../model/nodes/satisfies.ts';
 import { versionOf } from '../../model/services/canary.ts';
@@ -33,6 +34,7 @@ export function misplacedTasks(
     const service = serviceOf(serviceId);
     return Number(!service || !pinsVolumes(service));
   };
+  // By creation time: logical times tell nothing of the tasks of two services.
   return tasks
     .filter(holdsNode)
     .sort((a, b) => isMovable(a) - isMovable(b) || createdAt(a) - createdAt(b) || byAge(a, b))
@@ -42,11 +44,6 @@ export function misplacedTasks(
         !meets(node, task, serviceOf(task.serviceId), () => siblingsOf(task)) ||
         !reserve(node, task, reserved),
     );
-}
-
-/** Logical times tell nothing of the tasks of two services. */
-function createdAt({ meta }: Task): number {
-  return meta?.createdAt?.getTime() ?? 0;
 }
 
 function holdsNode(task: Task): boolean {

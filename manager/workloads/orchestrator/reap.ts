@@ -1,6 +1,7 @@
 import { groupBy } from '../../../common/base/group-by.ts';
 import type { Cluster, Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import { byLastWrite } from '../../model/meta.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import { isOwnFailure } from '../../model/tasks/reason.ts';
 import { restartHistory } from '../../model/tasks/restart-policy.ts';
@@ -70,9 +71,4 @@ function isHistoric(task: Task, node: SlotView['node']): boolean {
   if (isRunnable(task)) return false;
   if (hasEnded(task) || stateOf(task) < TaskState.ASSIGNED) return true;
   return task.nodeId !== '' && node(task.nodeId) === undefined;
-}
-
-/** By version: unlike clocks, the versions of different nodes' tasks compare. */
-function byLastWrite(a: Task, b: Task): number {
-  return (a.meta?.version?.index ?? 0) - (b.meta?.version?.index ?? 0);
 }

@@ -1,8 +1,3 @@
-import { dataMounts } from '../../model/volumes/local-volumes.ts';
-import { isRunnable } from '../../model/tasks/tasks.ts';
-import { isUpdating, monitorMs } from '../../model/services/update-config.ts';
-import { awaitsUpdate, slotKey } from '../../model/services/slots.ts';
-import { isUnproven } from '../../model/routes/response-check.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import {
@@ -11,14 +6,16 @@ import {
   TaskState,
 } from '../../../proto/gen/swarm/types.ts';
 import { isDown, isInvalid } from '../../model/nodes/nodes.ts';
+import { isUnproven } from '../../model/routes/response-check.ts';
 import { isDirty } from '../../model/services/dirty.ts';
-import { isUpdatePaused } from '../../model/services/update-config.ts';
+import { awaitsUpdate, slotKey } from '../../model/services/slots.ts';
+import { isUpdatePaused, isUpdating, monitorMs } from '../../model/services/update-config.ts';
 import { defaultOrderOf } from '../../model/services/update-order.ts';
 import { isGlobal, isJob, targetStateOf } from '../../model/specs/modes.ts';
 import { reasonOf } from '../../model/tasks/reason.ts';
 import { mayRestart, restartOf } from '../../model/tasks/restart-policy.ts';
-import { hasEnded, isRunning, stateOf } from '../../model/tasks/tasks.ts';
-import { mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
+import { hasEnded, isRunnable, isRunning, stateOf } from '../../model/tasks/tasks.ts';
+import { dataMounts, mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
 import { hasDependencies } from './dependency-wait.ts';
 import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';

@@ -2,6 +2,7 @@ import { Listeners } from '../../../common/async/listeners.ts';
 import type { Demand } from '../../../proto/gen/swarm/autoscale.ts';
 import type { CanaryComparison } from '../../../proto/gen/swarm/canary.ts';
 import type { SampleReport } from '../../../proto/gen/swarm/samples.ts';
+import type { ControllerComponents } from '../../controller/controller.ts';
 import type { ServiceHistory } from './history/service-history.ts';
 
 /** The nodes' samples and the live figures derived from them. In memory, one per leadership. */
@@ -14,4 +15,8 @@ export class SampleFeed {
   readonly demands = new Map<string, readonly Demand[]>();
   /** By service ID: the last hour. */
   readonly histories = new Map<string, ServiceHistory>();
+}
+
+export interface SampleComponents extends ControllerComponents {
+  readonly samples: SampleFeed;
 }

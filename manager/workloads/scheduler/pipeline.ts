@@ -1,21 +1,14 @@
 import type { NodeRejection, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
-import { addressFilter } from './filters/networks.ts';
-import { allowListsFilter } from './filters/feature-level.ts';
-import { capacityFilter } from './filters/capacity.ts';
+import { capacityFilter, maxReplicasFilter, resourceFilter } from './filters/capacity.ts';
 import { constraintFilter } from './filters/constraint.ts';
-import { encryptionFilter } from './filters/networks.ts';
+import { allowListsFilter, routesFilter } from './filters/feature-level.ts';
 import type { Check, Filter, FilterContext } from './filters/filter.ts';
-import { holdFilter } from './filters/volumes.ts';
-import { hostPortFilter } from './filters/networks.ts';
-import { maxReplicasFilter } from './filters/capacity.ts';
+import { addressFilter, encryptionFilter, hostPortFilter } from './filters/networks.ts';
 import { platformFilter } from './filters/platform.ts';
 import { pluginFilter } from './filters/plugin.ts';
 import { readyFilter } from './filters/ready.ts';
-import { resourceFilter } from './filters/capacity.ts';
-import { routesFilter } from './filters/feature-level.ts';
-import { volumeClaimFilter } from './filters/volumes.ts';
-import { volumeOwnerFilter } from './filters/volumes.ts';
+import { holdFilter, volumeClaimFilter, volumeOwnerFilter } from './filters/volumes.ts';
 import type { NodeInfo } from './node-info.ts';
 
 /** In the order in which they are asked; the first that refuses is the reason. */

@@ -1,11 +1,11 @@
 // The steps that derive a service's versions, statuses and claims from its admitted spec.
 
-import { byAge } from '../../model/tasks/tasks.ts';
-import { isSleeping } from '../../model/services/autoscale.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
-import { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState } from '../../../proto/gen/swarm/types.ts';
+import { Task } from '../../../proto/gen/swarm/objects.ts';
+import {
+  UpdateStatus_UpdateState as UpdateState,
+  UpdateStatus_UpdateState,
+} from '../../../proto/gen/swarm/types.ts';
 import { withOwner } from '../../admission/owner.ts';
 import { withWaitingClaims } from '../../admission/routes/handovers.ts';
 import { type ServiceWrite, takingOf } from '../../admission/service/admit.ts';
@@ -13,14 +13,14 @@ import { withRouteChanges } from '../../admission/service/route-rollback.ts';
 import type { WriteContext } from '../../admission/write.ts';
 import { withRouteClaims } from '../../model/routes/claims.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
-import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
+import { isSleeping, withCurrentScaleStatus } from '../../model/services/autoscale.ts';
 import { hasStableVersion } from '../../model/services/canary.ts';
 import { changesTasks, isDirty, withForcedUpdate } from '../../model/services/dirty.ts';
 import { nextIteration } from '../../model/services/jobs.ts';
 import { failedByResponses, lastGoodVersion, withPrevious } from '../../model/serving-version.ts';
 import { isJob, replicasOf } from '../../model/specs/modes.ts';
 import { nextLogicalTime } from '../../model/tasks/logical-time.ts';
-import { isRunnable } from '../../model/tasks/tasks.ts';
+import { byAge, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { withCanary } from '../canary/spec-writes.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';

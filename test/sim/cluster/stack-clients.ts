@@ -1,10 +1,9 @@
 import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import { type Random, randomInt } from '../../../common/base/random.ts';
 import { findByName } from '../../../manager/admission/stack/specs.ts';
-import { isUnderWay } from '../../../manager/model/specs/stack-content.ts';
+import { findStack, isUnderWay } from '../../../manager/model/specs/stack-content.ts';
 import type { ControlApi } from '../../../manager/server/operations.ts';
 import { stackState } from '../../../manager/stacks/revisions.ts';
-import { findStack } from '../../../manager/model/specs/stack-content.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import { deployOf, service } from '../../unit/manager/stacks/models.ts';
 import { StackOracle } from '../checks/stack-oracle.ts';

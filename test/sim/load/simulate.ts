@@ -1,7 +1,6 @@
 import { type Random, randomInt } from '../../../common/base/random.ts';
 import { patchRouteConfig } from '../../../manager/model/routes/config.ts';
-import { isUnderWay } from '../../../manager/model/specs/stack-content.ts';
-import { findStack } from '../../../manager/model/specs/stack-content.ts';
+import { findStack, isUnderWay } from '../../../manager/model/specs/stack-content.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
 import { RouteConfigSpec } from '../../../proto/gen/swarm/routes.ts';

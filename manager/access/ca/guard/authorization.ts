@@ -31,7 +31,6 @@ interface Receiver {
   decoder?: { maxReadMessageLength?: unknown };
 }
 
-
 export interface AuthorizationComponents {
   /** This node; read anew for each call, since its role may change. */
   readonly identity: () => CertificateIdentity;

@@ -1,4 +1,3 @@
-import { withoutBrackets } from '../../../../common/net/ip-port.ts';
 import { connect } from 'node:tls';
 import { Client, credentials as grpcCredentials } from '@grpc/grpc-js';
 import { onAbort } from '../../../../common/async/abort.ts';
@@ -6,6 +5,7 @@ import { type Clock, sleep, type Timer } from '../../../../common/async/clock.ts
 import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
 import { shuffled } from '../../../../common/base/random.ts';
 import { splitPemBundle } from '../../../../common/formats/pem.ts';
+import { withoutBrackets } from '../../../../common/net/ip-port.ts';
 import { neverConnected } from '../../../../common/system/grpc/errors.ts';
 import { GRPC_OPTIONS } from '../../../../common/system/grpc/options.ts';
 import { CAService, type GetRootCACertificateResponse } from '../../../../proto/gen/swarm/ca.ts';
@@ -27,7 +27,6 @@ import { isUnreachable, tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
 
 const TIMEOUT_MS = 5_000;
-
 
 const RPC_TIMEOUT_MS = 5_000;
 const ROUNDS = 5;

@@ -1,7 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { errorMessage, invalid, SwarmError } from '../../../../common/base/errors.ts';
+import {
+  errorMessage,
+  failedPrecondition,
+  invalid,
+  type SwarmError,
+} from '../../../../common/base/errors.ts';
 import { normalizePem, splitPemBundle } from '../../../../common/formats/pem.ts';
 import type { Cluster, RootCA, RootRotation } from '../../../../proto/gen/swarm/objects.ts';
 import type { CAConfig, ClusterSpec } from '../../../../proto/gen/swarm/specs.ts';
@@ -96,9 +101,10 @@ async function crossSigned(
     return new RootCa(rootPem, caKey.toString()).crossSign(next.certificatePem, clock.now());
   }
   if (next.keyPem === undefined) {
-    throw refused('rotating from one external CA to a different external CA is not supported', {
-      hint: 'Rotate to an internal root CA first with "swarmctl ca --rotate", then to the new external CA.',
-    });
+    throw failedPrecondition(
+      'rotating from one external CA to a different external CA is not supported',
+      'Rotate to an internal root CA first with "swarmctl ca --rotate", then to the new external CA.',
+    );
   }
   const urls = externalCasFor(cluster, rootPem).map(({ url }) => url);
   if (urls.length === 0) throw noExternalCa('current');
@@ -192,11 +198,8 @@ async function requireExternal(
 
 function noExternalCa(which: string, reason?: string): SwarmError {
   const message = `there must be at least one valid, reachable external CA corresponding to the ${which} CA certificate`;
-  return refused(reason === undefined ? message : `${message}: ${reason}`, {
-    hint: 'Specify it with --external-ca protocol=cfssl,url=https://HOST/api/v1/cfssl/sign,cacert=FILE.',
-  });
-}
-
-function refused(message: string, init: { hint?: string } = {}): SwarmError {
-  return new SwarmError('SWM_FAILED_PRECONDITION', message, init);
+  return failedPrecondition(
+    reason === undefined ? message : `${message}: ${reason}`,
+    'Specify it with --external-ca protocol=cfssl,url=https://HOST/api/v1/cfssl/sign,cacert=FILE.',
+  );
 }

@@ -1,39 +1,42 @@
 // The entry of the ACME client, which is loaded when the first host needs it.
-import { type Clock } from '../../../../common/async/clock.ts';
-import { objectOf } from './problem.ts';
-import { renewalTimeIn } from '../renewal.ts';
-import { patchCertificate } from '../records.ts';
-import { DAY_MS, timeOf } from '../../../model/routes/certificates/schedule.ts';
-import { describeProblem, type Json, rejection, textOf } from './problem.ts';
-import { type PlacedOrder } from './place-order.ts';
-import { type OrderContext, pollWhile, post } from './order-context.ts';
-import { type Reply } from './client.ts';
-import { authorize } from './authorize.ts';
-import { type KeyPair } from '../../../../proto/gen/swarm/routes.ts';
+import type { Clock } from '../../../../common/async/clock.ts';
 import { within } from '../../../../common/async/deadline.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import { ROUTE_LIMITS } from '../../../../common/limits/routes.ts';
+import type { KeyPair } from '../../../../proto/gen/swarm/routes.ts';
 import type { Attempt } from '../../../controller/controller.ts';
 import {
+  DAY_MS,
   HOUR_MS,
   nextAttemptTime,
   renewalTime,
   retryAfterOf,
   settingsDigest,
+  timeOf,
 } from '../../../model/routes/certificates/schedule.ts';
 import { acmeSpecOf } from '../../../model/routes/config.ts';
 import type { AcmeComponents, Leaf } from '../ports.ts';
-import { storeLeaf } from '../records.ts';
+import { patchCertificate, storeLeaf } from '../records.ts';
+import { renewalTimeIn } from '../renewal.ts';
 import { isAccountLost, Registrar } from './account.ts';
-import { AcmeClient, type Signer } from './client.ts';
+import { authorize } from './authorize.ts';
+import { AcmeClient, type Reply, type Signer } from './client.ts';
 import { recordFailure } from './failures.ts';
-import { placeOrder } from './place-order.ts';
-import { AcmeError, factsOf } from './problem.ts';
+import { type OrderContext, pollWhile, post } from './order-context.ts';
+import { type PlacedOrder, placeOrder } from './place-order.ts';
+import {
+  AcmeError,
+  describeProblem,
+  factsOf,
+  type Json,
+  objectOf,
+  rejection,
+  textOf,
+} from './problem.ts';
 
 const STARTING_ORDERS = 5;
 const STARTING_MS = 1_000;
-
 
 const CONCURRENT_POLLS = 4;
 

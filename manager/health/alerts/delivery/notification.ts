@@ -1,12 +1,20 @@
 // The content of the requests that webhooks receive.
 
-import { CARD_STYLE, MARKDOWN_STYLE, type TextStyle } from './alert-text.ts';
-import { ALERT_LIMITS } from '../../../../common/limits/alerts.ts';
-import { type WebhookFormat } from '../../../../common/api/health/alerts.ts';
 import { createHmac } from 'node:crypto';
-import type { AlertObject, Notification } from '../../../../common/api/health/alerts.ts';
+import type {
+  AlertObject,
+  Notification,
+  WebhookFormat,
+} from '../../../../common/api/health/alerts.ts';
+import { ALERT_LIMITS } from '../../../../common/limits/alerts.ts';
 import type { WebhookSpec } from '../../../../proto/gen/swarm/alerts.ts';
-import { alertLines, SLACK_STYLE } from './alert-text.ts';
+import {
+  alertLines,
+  CARD_STYLE,
+  MARKDOWN_STYLE,
+  SLACK_STYLE,
+  type TextStyle,
+} from './alert-text.ts';
 import { formatOf } from './webhook-format.ts';
 
 export interface WebhookRequest {
@@ -50,10 +58,9 @@ export function requestOf(
   return { url, headers, body };
 }
 
-// The JSON body that each service accepts.
-
 const DISCORD_SUPPRESS_EMBEDS = 1 << 2;
 
+/** The JSON body that each service accepts. */
 function payloadOf(notification: Notification, format: WebhookFormat, url: string): object {
   // Discord's limit also applies to its Slack-compatible endpoint.
   const isDiscord = format === 'discord' || new URL(url).pathname.endsWith('/slack');

@@ -6,10 +6,11 @@ import {
   type Service,
   type VolumeMove,
 } from '../../../../proto/gen/swarm/objects.ts';
+import { byLastWrite } from '../../../model/meta.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { claimId } from '../../../model/volumes/claims.ts';
 import { volumeMounts } from '../../../model/volumes/local-volumes.ts';
-import { byLastWrite, isActive, phaseName } from '../../../model/volumes/moves.ts';
+import { isActive, phaseName } from '../../../model/volumes/moves.ts';
 import type { Context } from '../context.ts';
 import { serviceRef, timestamp } from '../describe.ts';
 

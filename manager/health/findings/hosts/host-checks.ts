@@ -1,23 +1,21 @@
 // The checks of a host after DNS.
 
-import { type ReadTx } from '../../../store/types.ts';
-import { routesOfHost } from '../../../model/routes/hosts.ts';
-import { type RouteFault } from '../../../model/routes/fault.ts';
-import { matchesPath, type Route } from '../../../../common/edge/routes/route.ts';
 import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import type { ApiRoute } from '../../../../common/api/routes.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
-import { routeName } from '../../../../common/edge/routes/route.ts';
+import { matchesPath, type Route, routeName } from '../../../../common/edge/routes/route.ts';
 import { backendsOf } from '../../../model/routes/backends.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { entryListenersOf } from '../../../model/routes/config.ts';
 import type { EntryStatus } from '../../../model/routes/entry-status.ts';
-import { failing } from '../../../model/routes/fault.ts';
+import { failing, type RouteFault } from '../../../model/routes/fault.ts';
 import type { ServiceRoute } from '../../../model/routes/hosts.ts';
+import { routesOfHost } from '../../../model/routes/hosts.ts';
 import { routeStatus } from '../../../model/routes/status.ts';
 import { isSleeping } from '../../../model/services/autoscale.ts';
 import { servingOf } from '../../../model/serving.ts';
 import { nameOf } from '../../../model/specs/specs.ts';
+import type { ReadTx } from '../../../store/types.ts';
 import type { Context } from '../context.ts';
 import { listOf, serviceRef } from '../describe.ts';
 import {
@@ -33,7 +31,6 @@ import { addRouteAdvice } from './resolve-host.ts';
 
 /** Browsers follow no more. */
 const REDIRECTS_MAX = 20;
-
 
 const NODE_ERRORS_SHOWN = 5;
 

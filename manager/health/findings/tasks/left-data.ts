@@ -1,4 +1,5 @@
 // Tasks that run without data that exists elsewhere. The records decide, so a restart changes nothing.
+
 import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../../common/data/volume-policy.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import {
@@ -7,6 +8,7 @@ import {
   type Task,
   type VolumeClaim,
 } from '../../../../proto/gen/swarm/objects.ts';
+import { createdAt } from '../../../model/meta.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { hasClients } from '../../../model/specs/modes.ts';
 import { byAge, isRunnable } from '../../../model/tasks/tasks.ts';
@@ -22,7 +24,7 @@ import { describeData } from '../../../model/volumes/obstacles.ts';
 import { claimName } from '../../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import type { Context } from '../context.ts';
-import { createdAt, listOf } from '../describe.ts';
+import { listOf } from '../describe.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotsOf } from './slot-problems.ts';
 
@@ -62,7 +64,7 @@ function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | unde
       kind: 'data-left-behind',
       severity: 'error',
       task,
-      since: Math.max(recordedAt(claim), recordedAt(other)),
+      since: Math.max(createdAt(claim), createdAt(other)),
       text: `lacks the data that ${describeData(volume.name)} has on ${nodes}`,
       details:
         policy === 'pin'
@@ -84,7 +86,7 @@ function leftCopies(tx: ReadTx, task: Task, volume: TaskVolume): VolumeClaim[] {
   return undecidedCopies(tx, volume).filter((other) => {
     if (!claim || !other.stamp || wasMovedUnstamped(tx, other)) return false;
     if (includesOwner(other.formerOwners, owner)) return true;
-    if (isBindName(name) || recordedAt(other) >= recordedAt(claim)) return false;
+    if (isBindName(name) || createdAt(other) >= createdAt(claim)) return false;
     const isNodeCopy = other.stamp.users.length > 0 && pinnedUsers(other).length === 0;
     return !isNodeCopy && mayRunAt(tx, task, other);
   });
@@ -147,8 +149,4 @@ function scaledApart(tx: ReadTx, service: Service, task: Task): SlotProblem | un
     };
   }
   return undefined;
-}
-
-function recordedAt({ meta }: VolumeClaim): number {
-  return meta?.createdAt?.getTime() ?? 0;
 }

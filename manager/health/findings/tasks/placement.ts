@@ -1,12 +1,12 @@
-import { type NodeInfo } from '../../../workloads/scheduler/node-info.ts';
-import { reservationsIn } from '../../../model/specs/sidecars.ts';
-import { spacedBinarySize } from '../../../../common/formats/units.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { plural } from '../../../../common/base/text.ts';
+import { spacedBinarySize } from '../../../../common/formats/units.ts';
 import type { NodeRejection, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { suggestAttribute, unknownAttributes } from '../../../model/nodes/unknown-attributes.ts';
+import { reservationsIn } from '../../../model/specs/sidecars.ts';
 import { filterContext } from '../../../workloads/scheduler/context.ts';
+import type { NodeInfo } from '../../../workloads/scheduler/node-info.ts';
 import { explainTask } from '../../../workloads/scheduler/schedule.ts';
 import type { Context } from '../context.ts';
 import { listOf, serviceRef, updateCommand } from '../describe.ts';
@@ -37,7 +37,6 @@ interface Shortage {
   /** A reservation with which all waiting tasks fit. */
   readonly flag: string;
 }
-
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
 const LINES_PER_FILTER = 3;

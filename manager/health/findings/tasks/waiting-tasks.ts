@@ -1,6 +1,7 @@
 import { isRouted } from '../../../../common/edge/routed-ports.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { createdAt } from '../../../model/meta.ts';
 import { enlargeAdvice, findNetwork, isIngress } from '../../../model/networks/networks.ts';
 import { jobObstacle } from '../../../model/services/job-exclusion.ts';
 import { reasonOf } from '../../../model/tasks/reason.ts';
@@ -11,7 +12,7 @@ import { holdAgainst } from '../../../model/volumes/holds.ts';
 import { awaitingRestore, restoresOfTask } from '../../../model/volumes/restores.ts';
 import { volumeAffinity } from '../../../workloads/scheduler/volume-affinity.ts';
 import type { Context } from '../context.ts';
-import { createdAt, splitRemedy, stateName } from '../describe.ts';
+import { splitRemedy, stateName } from '../describe.ts';
 import { withRelease } from '../last-resort.ts';
 import { AWAITING_RESPONSE } from '../routes/bad-responses.ts';
 import { awaitedPortAdvice } from './port-advice.ts';

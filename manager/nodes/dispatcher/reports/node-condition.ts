@@ -1,18 +1,17 @@
-import { type MtuBlackHole } from '../../../../proto/gen/swarm/types.ts';
-import { DISK_FULL_PERCENT, DISK_RECOVERED_PERCENT } from '../../../model/thresholds.ts';
-import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
-import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { boundedFailures } from '../../../../common/edge/routes/failing-routes.ts';
 import { boundedRefusals } from '../../../../common/edge/routes/refusals.ts';
 import { PROXY_ERROR_LENGTH_MAX } from '../../../../common/edge/routes/route.ts';
+import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
-import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { type MtuBlackHole, NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../../../model/nodes/nodes.ts';
 import { judgesResponses } from '../../../model/routes/response-check.ts';
+import { DISK_FULL_PERCENT, DISK_RECOVERED_PERCENT } from '../../../model/thresholds.ts';
 import type { ReadTx, Store } from '../../../store/types.ts';
 import type { Session } from '../session.ts';
 import { withDataPathReport, withVxlanSenders } from './data-path-condition.ts';
@@ -21,12 +20,10 @@ import { setNodeState } from './node-records.ts';
 const FEATURE_LEVEL = 3;
 const MTU_FEATURE_LEVEL = 4;
 
-
 const PERCENT_LEVEL = 2;
 const FAULT_LEVEL = 4;
 
 type Report = Partial<Pick<HeartbeatRequest, 'diskUsedPercent' | 'diskFault' | 'raftFailure'>>;
-
 
 /** Between two writes for one session: a node may beat as often as it likes. */
 const MIN_INTERVAL_MS = {

@@ -1,18 +1,16 @@
-import { withVersions } from '../../../model/routes/task-targets.ts';
-import { type ServiceRoute } from '../../../model/routes/hosts.ts';
-import { absorbedRoutesOf } from '../../../model/routes/absorbed.ts';
-import { type HostRoute } from '../../../../proto/gen/swarm/routes.ts';
-import { longestMatch, targetOf } from '../../../../common/edge/routes/target.ts';
 import { wildcardOf } from '../../../../common/edge/routes/route.ts';
-import type { KeyPair, VirtualHost } from '../../../../proto/gen/swarm/routes.ts';
+import { longestMatch, targetOf } from '../../../../common/edge/routes/target.ts';
+import type { HostRoute, KeyPair, VirtualHost } from '../../../../proto/gen/swarm/routes.ts';
+import { absorbedRoutesOf } from '../../../model/routes/absorbed.ts';
 import {
   hostSourceOf,
   isPlain,
   servedCertificate,
   withoutSecret,
 } from '../../../model/routes/certificates/host-certificate.ts';
-import { routesOfHost } from '../../../model/routes/hosts.ts';
+import { routesOfHost, type ServiceRoute } from '../../../model/routes/hosts.ts';
 import { asServed } from '../../../model/routes/redirects.ts';
+import { withVersions } from '../../../model/routes/task-targets.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { hostRouteOf } from './host-route.ts';
 

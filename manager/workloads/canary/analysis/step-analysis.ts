@@ -1,12 +1,11 @@
-import { type RequestCounts } from '../../../../proto/gen/swarm/samples.ts';
-import { SAMPLE_PERIOD_MS } from '../../../../common/workloads/samples/period.ts';
 import { plural } from '../../../../common/base/text.ts';
+import { SAMPLE_PERIOD_MS } from '../../../../common/workloads/samples/period.ts';
 import {
   type CanaryComparison,
   CanaryComparison_Verdict as Verdict,
   type VersionFigures,
 } from '../../../../proto/gen/swarm/canary.ts';
-import type { TrafficSample } from '../../../../proto/gen/swarm/samples.ts';
+import type { RequestCounts, TrafficSample } from '../../../../proto/gen/swarm/samples.ts';
 import {
   addCounts,
   type Counts,
@@ -29,7 +28,6 @@ const TOLERATED_RATE_RATIO = 3;
 const MIN_RESTARTS = 2;
 const MIN_RESTARTS_TO_STOP_EARLY = 3;
 
-
 const TOLERATED_EXCESS = 0.1;
 const BATCH_REQUESTS = 20;
 const WINDOW_BATCHES = 25;
@@ -37,7 +35,6 @@ const WINDOW_BATCHES = 25;
 const BATCHES_AFTER_SWITCH = 8;
 const BAD_FRACTION = 0.9;
 const MIN_ERRORS = 25;
-
 
 export interface StepInit {
   readonly canaryId: string;

@@ -6,30 +6,25 @@ import {
   type Attempt,
   CLUSTER,
   type Controller,
-  type ControllerComponents,
   type Key,
 } from '../../../controller/controller.ts';
 import { isSameMessage } from '../../../model/same-message.ts';
 import { imageOf } from '../../../model/specs/specs.ts';
 import { isRunnable, isRunning } from '../../../model/tasks/tasks.ts';
 import type { ReadTx, StoreChange } from '../../../store/types.ts';
-import type { SampleFeed } from '../sample-feed.ts';
+import type { SampleComponents } from '../sample-feed.ts';
 import { HISTORY_MS, STEP_MS } from './ring.ts';
 import { currentStep, type Release, ServiceHistory } from './service-history.ts';
 import { StepTotals } from './step-totals.ts';
 
-export interface HistoryRecorderComponents extends ControllerComponents {
-  readonly samples: SampleFeed;
-}
-
 /** Fills `SampleFeed.histories`. It never writes to the store, and has no timer while they are empty. */
 export class HistoryRecorder implements Controller {
   readonly name = 'metrics-history';
-  readonly #components: HistoryRecorderComponents;
+  readonly #components: SampleComponents;
   readonly #histories: Map<string, ServiceHistory>;
   #open: { readonly step: number; readonly totals: StepTotals } | undefined;
 
-  constructor(components: HistoryRecorderComponents) {
+  constructor(components: SampleComponents) {
     this.#components = components;
     this.#histories = components.samples.histories;
   }

@@ -1,7 +1,7 @@
-import { findShortage } from '../resources.ts';
-import { reservationsIn } from '../../../model/specs/sidecars.ts';
 import { CLUSTER_LIMITS } from '../../../../common/limits/cluster.ts';
+import { reservationsIn } from '../../../model/specs/sidecars.ts';
 import { taskBytes } from '../../../store/encoding/sizes.ts';
+import { findShortage } from '../resources.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 const { nodeTasks, nodeTaskBytes } = CLUSTER_LIMITS;

@@ -1,7 +1,7 @@
-import { ROUTES_FEATURE_LEVEL } from '../../../../common/edge/routes/route.ts';
-import { isRouted } from '../../../../common/edge/routed-ports.ts';
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { ALLOW_LISTS_FEATURE_LEVEL as LEVEL } from '../../../../common/edge/allow-lists.ts';
+import { isRouted } from '../../../../common/edge/routed-ports.ts';
+import { ROUTES_FEATURE_LEVEL } from '../../../../common/edge/routes/route.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { hasRestrictedPort } from '../../../model/networks/allow-lists.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';

@@ -1,8 +1,7 @@
-import { hostPorts } from '../node-info.ts';
-import { taskName } from '../../../model/tasks/task-name.ts';
 import { PortConfig_Protocol as Protocol } from '../../../../proto/gen/swarm/types.ts';
-import { missingEncryption, networkName } from '../../../model/networks/networks.ts';
-import { isOverlay } from '../../../model/networks/networks.ts';
+import { isOverlay, missingEncryption, networkName } from '../../../model/networks/networks.ts';
+import { taskName } from '../../../model/tasks/task-name.ts';
+import { hostPorts } from '../node-info.ts';
 import { checkOf, type Filter, nodes } from './filter.ts';
 
 /**

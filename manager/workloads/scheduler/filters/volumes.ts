@@ -1,11 +1,10 @@
-import { checkOf } from './filter.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { isDown } from '../../../model/nodes/nodes.ts';
 import { describeData } from '../../../model/volumes/obstacles.ts';
 import { admitsNode, type Pin, type VolumeAffinity } from '../volume-affinity.ts';
-import { type Filter, type Mismatch, nodes } from './filter.ts';
+import { checkOf, type Filter, type Mismatch, nodes } from './filter.ts';
 
 /** The node holds the data of the task's pinned volumes, and no stale copy of any volume. */
 export const volumeClaimFilter: Filter = {

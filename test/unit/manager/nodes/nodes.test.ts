@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../../common/base/errors.ts';
-import { updateNode } from '../../../../manager/nodes/membership/operations.ts';
-import { losesQuorum } from '../../../../manager/nodes/membership/operations.ts';
+import { losesQuorum, updateNode } from '../../../../manager/nodes/membership/operations.ts';
 import { type Node, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec, NodeSpec_Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';

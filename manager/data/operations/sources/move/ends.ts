@@ -1,10 +1,11 @@
 import { SwarmError } from '../../../../../common/base/errors.ts';
 import { VolumeMove_Phase as Phase } from '../../../../../proto/gen/swarm/objects.ts';
+import { byLastWrite } from '../../../../model/meta.ts';
 import { resolveLiveNode } from '../../../../model/resolve.ts';
 import { claimId } from '../../../../model/volumes/claims.ts';
 import { standbyOf } from '../../../../model/volumes/copies/standby.ts';
 import { copyState } from '../../../../model/volumes/copy-state.ts';
-import { byLastWrite, isActive } from '../../../../model/volumes/moves.ts';
+import { isActive } from '../../../../model/volumes/moves.ts';
 import { resolveClaim, separatorOf } from '../../../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import type { Copy } from '../../../holds/holds.ts';

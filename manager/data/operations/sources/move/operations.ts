@@ -11,9 +11,10 @@ import type {
 import { VolumeMove_Phase as Phase, VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
 import { admitFeatures } from '../../../../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeObject } from '../../../../admission/write.ts';
+import { byLastWrite } from '../../../../model/meta.ts';
 import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { hasStamps } from '../../../../model/volumes/copy-state.ts';
-import { byLastWrite, isActive } from '../../../../model/volumes/moves.ts';
+import { isActive } from '../../../../model/volumes/moves.ts';
 import type { WriteTx } from '../../../../store/types.ts';
 import { planMove } from './plan.ts';
 import { abandonMove } from './steps.ts';

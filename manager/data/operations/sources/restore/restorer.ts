@@ -1,7 +1,8 @@
 import { type BackupRun, BackupRun_Type as Type } from '../../../../../proto/gen/swarm/backups.ts';
 import { keysFor } from '../../../../controller/controller.ts';
+import { byLastWrite } from '../../../../model/meta.ts';
 import { runsAffectedBy } from '../../../backups/queue.ts';
-import { byVersion, pendingRuns } from '../../../backups/records.ts';
+import { pendingRuns } from '../../../backups/records.ts';
 import type { RunComponents } from '../../../backups/run-session.ts';
 import { RUN_LEDGER, RunSession } from '../../../backups/run-session.ts';
 import type { StoredOperations } from '../../controller.ts';
@@ -18,7 +19,7 @@ export class VolumeRestorer extends OperationController<BackupRun> {
 function storedRestores(components: RunComponents): StoredOperations<BackupRun> {
   const { backupExecutor } = components;
   const keysOf = (runs: BackupRun[]) =>
-    keysFor('backupRun', runs.filter(({ type }) => type === Type.RESTORE).sort(byVersion));
+    keysFor('backupRun', runs.filter(({ type }) => type === Type.RESTORE).sort(byLastWrite));
   return {
     ...RUN_LEDGER,
     name: 'volume-restores',
