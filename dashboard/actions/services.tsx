@@ -3,10 +3,10 @@
 import type { ServiceRow } from '../../common/api/dashboard.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
 import { incremented } from '../../common/formats/json/large-integer.ts';
+import { fieldChanges } from '../../common/stacks/spec-changes.ts';
 import { get, post } from '../api.ts';
 import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';
-import { specDiff } from '../state/spec-diff.ts';
 import { ErrorMessage } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
 import { FieldDiff } from '../ui/diff.tsx';
@@ -120,7 +120,7 @@ export function RollBack({ service }: Props) {
     const current = await get<ServiceObject>(path);
     const { Spec, Version } = current;
     // A rollback after someone else's update would undo that update instead.
-    if (form.get('changes') !== JSON.stringify(specDiff(Spec, previousSpecOf(current)))) {
+    if (form.get('changes') !== JSON.stringify(fieldChanges(Spec, previousSpecOf(current)))) {
       throw new Error('The service changed after the preview. Cancel, and review it again.');
     }
     await post(`${path}/update?version=${Version.Index}&rollback=previous`, Spec);
@@ -135,7 +135,7 @@ export function RollBack({ service }: Props) {
 function RollbackPreview({ path }: { path: string }) {
   const { value, error } = useResource<ServiceObject>(path);
   if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
-  const fields = specDiff(value.Spec, previousSpecOf(value));
+  const fields = fieldChanges(value.Spec, previousSpecOf(value));
   return (
     <>
       <p>The service returns to its previous spec.</p>

@@ -5,6 +5,8 @@ import type { ServiceRow } from '../../common/api/dashboard.ts';
 import type { Resources, ServiceObject } from '../../common/api/docker/objects.ts';
 import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
 import { spacedBinarySize } from '../../common/formats/units.ts';
+import { commandLine } from '../../common/stacks/plan-values.ts';
+import { fieldChanges } from '../../common/stacks/spec-changes.ts';
 import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/index.ts';
@@ -13,7 +15,6 @@ import { previousSpecOf } from '../state/autoscale.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
 import { lookUp } from '../state/names.ts';
 import type { Route } from '../state/route.ts';
-import { commandLine, specDiff } from '../state/spec-diff.ts';
 import { rolloutStatus, serviceStatus } from '../state/status.ts';
 import { Terminal } from '../terminal/index.ts';
 import {
@@ -92,7 +93,7 @@ function Summary({ service }: Props) {
   const { id, stack, image, mode, update, ports, updatedAt } = service;
   const job = tables.jobs.get(id);
   const { value, error } = useResource<ServiceObject>(`/services/${id}`, updatedAt);
-  const changes = value?.PreviousSpec ? specDiff(previousSpecOf(value), value.Spec) : [];
+  const changes = value?.PreviousSpec ? fieldChanges(previousSpecOf(value), value.Spec) : [];
   // A finding reports the stop.
   const warnings = value?.Warnings?.filter((one) => !one.startsWith('the service is stopped')).join(
     '\n',

@@ -1,13 +1,18 @@
 // Backups: the targets, what is backed up and when, and the recent runs.
+
 import type { BackupRunObject, BackupTargetObject } from '../../../common/api/data/backups.ts';
+import { hasRunEnded } from '../../../common/api/data/backups.ts';
+import { runTitle } from '../../../common/data/backups/text.ts';
 import { backupSeries, type Series } from '../../state/backups.ts';
+import { percent, shortDuration } from '../../state/format.ts';
 import { href } from '../../state/route.ts';
+import { stateStatus } from '../../state/status.ts';
 import { Badge, Card, Empty, Note, PageHeader, Pending, Time, Wrapped } from '../../ui/basics.tsx';
+import { Meter } from '../../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../../ui/context.ts';
 import { List } from '../../ui/list.tsx';
 import { usePolled } from '../../ui/requests.ts';
 import { Findings } from '../findings.tsx';
-import { RunList } from './backup-runs.tsx';
 
 export function Backups() {
   const { diagnosis, tables } = useSwarm();
@@ -105,4 +110,53 @@ function Runs() {
       <p class="padded muted">Runs and stored backups require the role deployer.</p>
     </Card>
   );
+}
+
+function RunList({ runs }: { runs: readonly BackupRunObject[] }) {
+  return (
+    <List
+      noun="runs"
+      title="Recent runs"
+      rows={runs}
+      keyOf={({ ID }) => ID}
+      textOf={(run) => [runTitle(run), run.ID, run.Phase, run.Target, run.Error].join(' ')}
+      columns={[
+        {
+          title: 'Run',
+          cell: (run) => (
+            <>
+              <span class="name">
+                <Wrapped text={runTitle(run)} />
+              </span>
+              <Note
+                text={[run.Error?.split('\n')[0], ...run.Warnings].filter(Boolean).join('\n')}
+              />
+            </>
+          ),
+        },
+        { title: 'State', cell: ({ Phase }) => <Badge {...stateStatus(Phase)} /> },
+        { title: 'Started', cell: ({ CreatedAt }) => <Time at={CreatedAt} /> },
+        { title: 'Duration', cell: progressOf },
+        {
+          title: 'Trigger',
+          isWideOnly: true,
+          cell: ({ Scheduled }) => (Scheduled ? 'schedule' : 'manual'),
+        },
+        { title: 'Target', cell: ({ Target }) => Target },
+      ]}
+      empty={
+        <Empty title="No runs yet" command="swarmctl backup run VOLUME">
+          To back up a volume now:
+        </Empty>
+      }
+    />
+  );
+}
+
+function progressOf(run: BackupRunObject) {
+  const { CreatedAt, FinishedAt, Bytes, TotalBytes } = run;
+  if (hasRunEnded(run))
+    return FinishedAt && shortDuration(Date.parse(FinishedAt) - Date.parse(CreatedAt));
+  const fraction = Bytes / TotalBytes;
+  return TotalBytes > 0 && <Meter fraction={fraction} tone="busy" label={percent(fraction)} />;
 }

@@ -5,6 +5,8 @@ import {
   type VolumeCopyObject,
 } from '../../../common/api/data/cluster-volumes.ts';
 import { hasMoveEnded, type VolumeMoveObject } from '../../../common/api/data/volume-move.ts';
+import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';
+import { formatDuration } from '../../../common/formats/duration.ts';
 import { spacedBinarySize } from '../../../common/formats/units.ts';
 import { percent } from '../../state/format.ts';
 import type { Route } from '../../state/route.ts';
@@ -25,7 +27,6 @@ import { useSwarm } from '../../ui/context.ts';
 import { NodeLink } from '../../ui/links.tsx';
 import { List } from '../../ui/list.tsx';
 import { useResource } from '../../ui/requests.ts';
-import { Protections } from './volume-protections.tsx';
 
 export function Volumes({ id }: Route) {
   const swarm = useSwarm();
@@ -152,4 +153,58 @@ function progressOf(move: VolumeMoveObject) {
     return <span class="wrap">{move.Error}</span>;
   const fraction = move.Progress.Bytes / move.Progress.TotalBytes;
   return <Meter fraction={fraction} tone="busy" label={percent(fraction)} />;
+}
+
+function Protections({ rows }: { rows: readonly VolumeProtectionObject[] }) {
+  return (
+    <List
+      noun="policies"
+      title="Standby copies and backups"
+      rows={rows}
+      keyOf={({ Volume }) => Volume}
+      textOf={({ Volume, Standby, Backup }) =>
+        [Volume, Standby?.Copy?.Node, Backup?.Target].join(' ')
+      }
+      columns={[
+        {
+          title: 'Volume',
+          cell: ({ Volume }) => (
+            <span class="name">
+              <Wrapped text={Volume} />
+            </span>
+          ),
+        },
+        { title: 'Standby copy', cell: standbyOf },
+        { title: 'Last backup', cell: backupOf },
+      ]}
+      empty={null}
+    />
+  );
+}
+
+function standbyOf({ Standby }: VolumeProtectionObject) {
+  if (!Standby) return '–';
+  const { Copy, Every, Overdue } = Standby;
+  const interval = Every ? `every ${formatDuration(Every / 1e6)}` : 'no longer updated';
+  return (
+    <>
+      {Copy ? <Time at={Copy.TakenAt} /> : 'none yet'}{' '}
+      {Overdue && <Badge tone="bad" label="overdue" />}
+      <div class="muted">{Copy ? `on ${Copy.Node}, ${interval}` : interval}</div>
+      {Standby.Error && <div class="wrap">{Standby.Error}</div>}
+    </>
+  );
+}
+
+function backupOf({ Backup }: VolumeProtectionObject) {
+  if (!Backup) return '–';
+  const { LastSuccessAt, Target, Schedule, Timezone } = Backup;
+  return (
+    <>
+      {LastSuccessAt ? <Time at={LastSuccessAt} /> : 'none yet'}{' '}
+      {Backup.Error && <Badge tone="bad" label="failing" />}
+      <div class="muted">{`to ${Target}, ${Schedule ? `${Schedule} (${Timezone})` : 'on request'}`}</div>
+      {Backup.Error && <div class="wrap">{Backup.Error}</div>}
+    </>
+  );
 }

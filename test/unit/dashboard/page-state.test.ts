@@ -4,13 +4,13 @@ import type { UsageMessage } from '../../../common/api/dashboard.ts';
 import type { Finding } from '../../../common/api/health/findings.ts';
 import { elide } from '../../../common/base/text.ts';
 import { fieldLines } from '../../../common/stacks/plan-changes.ts';
+import { fieldChanges } from '../../../common/stacks/spec-changes.ts';
 import { backupSeries } from '../../../dashboard/state/backups.ts';
 import { chartPaths } from '../../../dashboard/state/chart-path.ts';
 import { relativeTime } from '../../../dashboard/state/format.ts';
 import { lookUp, refOf } from '../../../dashboard/state/names.ts';
 import { filterRows, pageOf } from '../../../dashboard/state/paging.ts';
 import { href, parseRoute } from '../../../dashboard/state/route.ts';
-import { specDiff } from '../../../dashboard/state/spec-diff.ts';
 import { serviceStatus, stackStatus, taskStatus } from '../../../dashboard/state/status.ts';
 import { Swarm } from '../../../dashboard/state/swarm.ts';
 import { HISTORY_MS } from '../../../dashboard/state/usage.ts';
@@ -190,7 +190,10 @@ test('a spec diff lists changed fields, and hides environment values', () => {
     Name: 'web',
     TaskTemplate: { ContainerSpec: { Image, Env, Args } },
   });
-  const fields = specDiff(spec('app:1', ['A=1', 'B=x']), spec('app:2', ['B=y', 'A=1'], ['a b']));
+  const fields = fieldChanges(
+    spec('app:1', ['A=1', 'B=x']),
+    spec('app:2', ['B=y', 'A=1'], ['a b']),
+  );
   assert.deepEqual(
     fieldLines(fields).map(({ key, text }) => `${key}: ${text}`),
     ['image: app:1 → app:2', 'environment: ~ B', "command: 'a b'"],
