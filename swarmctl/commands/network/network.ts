@@ -12,7 +12,6 @@ import { labelsText, naturalCompare, shortId } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
 import { addDoctor } from './doctor.ts';
-import { addEnlarge } from './enlarge.ts';
 import { addTrace } from './trace.ts';
 
 interface CreateFlags {
@@ -283,4 +282,20 @@ async function removeNetwork(context: Context, name: string, flags: RemoveFlags)
   } catch (error) {
     if (!(flags.force && isNotFound(error))) throw error;
   }
+}
+
+function addEnlarge(network: Command, context: Context): void {
+  network
+    .command('enlarge')
+    .description('Add a subnet to the ingress network, without interrupting published ports')
+    .argument('<network>')
+    .option('--subnet <cidr>', 'IPv4 subnet to add (default: a free /16 of the address pool)')
+    .action(async (name: string, { subnet = '' }: { subnet?: string }) => {
+      const { Subnet, Warnings } = await context.api.post<{ Subnet: string; Warnings: string[] }>(
+        `/networks/${encodeURIComponent(name)}/enlarge`,
+        { body: { Subnet: subnet } },
+      );
+      for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
+      print(context, Subnet);
+    });
 }

@@ -1,11 +1,16 @@
+import { lookup } from 'node:dns/promises';
+import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { UserEndpoint } from '../../../../common/api/access/users.ts';
 import type { ServiceObject } from '../../../../common/api/docker/objects.ts';
 import type { ApiRouteConfig } from '../../../../common/api/routes.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
+import { errorCode } from '../../../../common/base/system-errors.ts';
 import { PROVISION_LIMITS } from '../../../../common/limits/provision.ts';
 import { ApiError } from '../../../client/client.ts';
+import type { SshDestination } from '../../../client/ssh/destination.ts';
+import { directTarget } from '../../../client/ssh/multiplex.ts';
 import { type Context, print } from '../../../output/context.ts';
 import { apiOf, type ManagerApi } from '../cluster-reader.ts';
 import { canProbe } from '../plan/machine-checks.ts';
@@ -14,10 +19,12 @@ import { isManager, type Survey } from '../plan/plan.ts';
 import { warning } from '../plan/problem.ts';
 import type { Machine } from '../remote/machine.ts';
 import type { Surveyor } from '../surveyor.ts';
-import { sshAddresses, tryConnect } from './connect.ts';
 import { type ContainerSummary, type NodeState, openPorts } from './open-ports.ts';
 import { type CheckedPort, exposureTable, exposureWarnings } from './report.ts';
 import { type Outcome, targetsFor, targetsOf } from './targets.ts';
+
+/** EHOSTUNREACH is also a firewall's "administratively prohibited". */
+const REFUSALS = ['ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH'];
 
 const DERIVED = "Derived from each node's sockets and the API, without regard to other firewalls.";
 const OBSERVED = 'FROM HERE is what a TCP connection from this computer met; "-" was not tested.';
@@ -119,4 +126,29 @@ async function checkNode(
       return { ...port, node: nodeName(node), isManager: isManager(node), outcomes };
     }),
   );
+}
+
+/** Completes a TCP handshake, and sends nothing. */
+function tryConnect(host: string, port: number): Promise<Outcome> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: PROVISION_LIMITS.connect.max * 1000 });
+    const finish = (outcome: Outcome) => {
+      socket.destroy();
+      resolve(outcome);
+    };
+    socket.on('connect', () => finish('open'));
+    socket.on('timeout', () => finish('no answer'));
+    // Any other error is this computer's, such as a missing IPv6 route.
+    socket.on('error', (error) =>
+      finish(REFUSALS.includes(errorCode(error) ?? '') ? 'refused' : 'not tested'),
+    );
+  });
+}
+
+/** The addresses that ssh connects to, unless a proxy or a forwarded port is in between. */
+async function sshAddresses(destination: SshDestination, serverPort: number): Promise<string[]> {
+  const target = directTarget(destination);
+  if (target?.port !== serverPort) return [];
+  const found = await lookup(target.host, { all: true }).catch(() => []);
+  return found.map(({ address }) => address);
 }

@@ -14,15 +14,10 @@ import { definedServices, type ServiceScope, type StackScope, stackLabels } from
 import { nameForPath, nonEmpty, sortedBy } from '../values.ts';
 import { type BindLayout, bindLayout, isBoundAlready, mountTargets } from './bind-layout.ts';
 import { convertLocalBind, type Mounted } from './local-binds.ts';
+import type { Entry } from './volume-policies.ts';
 import { withPolicies } from './volume-policies.ts';
 
 /** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
-interface Entry {
-  readonly volume: Compose.Mount;
-  readonly owner: string;
-  readonly report: Report;
-}
-
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `secrets` and `configs`. */
 export class Mounts {
   readonly #stack: StackScope;

@@ -15,7 +15,7 @@ import type { Report } from '../report.ts';
 import { definedServices, type ServiceScope, type StackScope } from '../scope.ts';
 
 /** An entry of `volumes`. Its `owner` is another service if `volumes_from` has copied it. */
-interface Entry {
+export interface Entry {
   readonly volume: Compose.Mount;
   readonly owner: string;
   readonly report: Report;
