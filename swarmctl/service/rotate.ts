@@ -207,6 +207,7 @@ function usesInTasks(
     .some((reference) => files.some(({ ID }) => ID === reference[REFERENCE_KEYS[kind].id]));
 }
 
-function runsOnUpdate({ Mode, Labels }: ServiceSpec): boolean {
+/** Any update runs a job again, unless it has a schedule. */
+export function runsOnUpdate({ Mode, Labels }: ServiceSpec): boolean {
   return Boolean(Mode?.ReplicatedJob ?? Mode?.GlobalJob) && !hasSchedule(Labels);
 }

@@ -8,9 +8,9 @@ import type {
 } from '../../../common/api/docker/objects.ts';
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { WRITERS_LABEL, type Writers } from '../../../common/data/volume-policy.ts';
-import { hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { CliError } from '../../base/cli-error.ts';
 import type { Context } from '../../output/context.ts';
+import { runsOnUpdate } from '../../service/rotate.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 
@@ -69,9 +69,4 @@ function mountsOf({ TaskTemplate }: ServiceSpec): Mount[] {
   return [TaskTemplate, ...(TaskTemplate.Sidecars ?? [])].flatMap(
     ({ ContainerSpec }) => ContainerSpec?.Mounts ?? [],
   );
-}
-
-/** Any update runs a job again, unless it has a schedule. */
-function runsOnUpdate({ Mode, Labels }: ServiceSpec): boolean {
-  return Boolean(Mode?.ReplicatedJob ?? Mode?.GlobalJob) && !hasSchedule(Labels);
 }
