@@ -1,7 +1,6 @@
 export { allowListsShape, canaryShape, endpointShape, sandboxShape } from './base/shapes.ts';
 export type * from './base/types.ts';
 export { configured } from './bridge/config-networks.ts';
-export type { NetDriverComponents, NetDriverInit } from './compose.ts';
 export { loadBalancerNames } from './description/inspect.ts';
 export { driverOf, networkConfigOf } from './description/network-config.ts';
 export { UNUSED_PORT } from './diagnostics/path-checks.ts';

@@ -1,10 +1,8 @@
 export { Agent } from './agent/agent.ts';
-export type { AgentComponents, AgentInit } from './agent/components.ts';
 export { sweepContainers } from './agent/container/sweep.ts';
 export { nodeSampleSources } from './agent/samples/sources.ts';
-export type { Dial, ManagerConnection } from './agent/session/connection.ts';
 export { grpcDial } from './agent/session/grpc-connection.ts';
-export { LevelTaskDb, type TaskDb } from './agent/tasks/task-db.ts';
+export { LevelTaskDb } from './agent/tasks/task-db.ts';
 export type * from './agent/types.ts';
 export type { StandbySuccessor } from './engine/data/install-rules.ts';
 export * from './engine/index.ts';

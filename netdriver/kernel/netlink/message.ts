@@ -1,5 +1,6 @@
 import ipaddr from 'ipaddr.js';
 import { formatIpv6 } from '../../../common/net/cidr.ts';
+import { AF_INET, AF_INET6 } from './constants.ts';
 
 /**
  * The wire form of netlink(7): messages of a header, a fixed part and attributes, all in the
@@ -179,4 +180,17 @@ export function isLinkScoped(ip: Buffer | undefined): boolean {
 
 function align(size: number): number {
   return (size + 3) & ~3;
+}
+
+/** struct sockaddr_in, or sockaddr_in6 */
+export function socketAddress(address: string, port: number): Buffer {
+  const ip = ipBytes(address);
+  const [family, before, after] = ip.length === 4 ? [AF_INET, 0, 8] : [AF_INET6, 4, 4];
+  return Buffer.concat([
+    Buffer.from([family, 0]),
+    u16be(port),
+    Buffer.alloc(before),
+    ip,
+    Buffer.alloc(after),
+  ]);
 }

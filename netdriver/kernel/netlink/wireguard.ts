@@ -11,9 +11,9 @@ import {
   type NetlinkRequest,
   NLM_F_DUMP,
   nested,
+  socketAddress,
   text,
   u8,
-  u16be,
   u16le,
   u32,
 } from './message.ts';
@@ -105,15 +105,6 @@ function onlyAddress(address: string): Buffer[] {
     attribute(ALLOWED.IPADDR, ip),
     attribute(ALLOWED.CIDR_MASK, u8(ip.length * 8)),
   ];
-}
-
-/** struct sockaddr_in or sockaddr_in6. */
-function socketAddress(address: string, port: number): Buffer {
-  const ip = ipBytes(address);
-  const start = [u16le(familyOf(ip)), u16be(port)];
-  return ip.length === 4
-    ? Buffer.concat([...start, ip, Buffer.alloc(8)])
-    : Buffer.concat([...start, Buffer.alloc(4), ip, Buffer.alloc(4)]);
 }
 
 const familyOf = (ip: Buffer): number => (ip.length === 4 ? AF_INET : AF_INET6);

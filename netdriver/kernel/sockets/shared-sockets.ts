@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, statSync } from 'node:fs';
 import { SIOCGSKNS } from '../namespaces.ts';
+import { socketAddress } from '../netlink/message.ts';
 import { syscall } from '../syscalls.ts';
-import { socketAddress } from './sockets.ts';
 
 const AF_UNIX = 1;
 const SOCK_STREAM = 1;

@@ -1,11 +1,10 @@
 import ipaddr from 'ipaddr.js';
+import { AF_INET, AF_INET6 } from '../netlink/constants.ts';
 import { decodeAttributes, ipText, NLM_F_DUMP } from '../netlink/message.ts';
 import { NETLINK, NetlinkSocket } from '../netlink/socket.ts';
 import type { Connection, Listener } from '../types.ts';
 
 const SOCK_DIAG_BY_FAMILY = 20;
-const AF_INET = 2;
-const AF_INET6 = 10;
 const IPPROTO_TCP = 6;
 const TCP_ESTABLISHED = 1;
 const TCP_LISTEN = 10;

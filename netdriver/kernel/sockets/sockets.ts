@@ -1,11 +1,10 @@
 import { closeSync } from 'node:fs';
 import { lastPortDescriptor } from '../descriptor-limit.ts';
-import { ipBytes, u16be } from '../netlink/message.ts';
+import { AF_INET, AF_INET6 } from '../netlink/constants.ts';
+import { socketAddress } from '../netlink/message.ts';
 import { syscall } from '../syscalls.ts';
 import { isKernelError, KernelError, type L4Protocol, type PortReservation } from '../types.ts';
 
-const AF_INET = 2;
-const AF_INET6 = 10;
 const SOCK_STREAM = 1;
 const SOCK_DGRAM = 2;
 const SOCK_NONBLOCK = 0o4000;
@@ -157,19 +156,6 @@ function switchOn(fd: number, option: number): void {
 function dropAll(fd: number): void {
   const filter = Buffer.from([BPF_RET, 0, 0, 0, 0, 0, 0, 0]);
   syscall('setfilter', fd, SOL_SOCKET, SO_ATTACH_FILTER, { len: 1, filter }, FPROG_BYTES);
-}
-
-/** struct sockaddr_in, or sockaddr_in6 */
-export function socketAddress(address: string, port: number): Buffer {
-  const ip = ipBytes(address);
-  const [family, before, after] = ip.length === 4 ? [AF_INET, 0, 8] : [AF_INET6, 4, 4];
-  return Buffer.concat([
-    Buffer.from([family, 0]),
-    u16be(port),
-    Buffer.alloc(before),
-    ip,
-    Buffer.alloc(after),
-  ]);
 }
 
 function boundPort(fd: number): number {

@@ -1,6 +1,8 @@
 // The three-way merge of a seed into a volume: see docs/internals/seeded-volumes.md.
+
 import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { parentOf } from '../../../common/formats/tar/entry.ts';
 import type { Owner, Seed, SeedEntry } from '../record/seeds.ts';
 import { DIRECTORY, digestOf, Manifest } from './seed-manifest.ts';
 import { type Attributes, SeededTree } from './seeded-tree.ts';
@@ -134,8 +136,4 @@ function conflictPath(path: string): string {
     parentOf(path),
     Buffer.byteLength(name) <= NAME_MAX ? name : `.${digestOf(name)}.swarm-new`,
   );
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }

@@ -3,7 +3,7 @@ import type { Stats } from 'node:fs';
 import { open, opendir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { conflict, invalid } from '../../../../common/base/errors.ts';
-import { errorCode } from '../../../../common/base/system-errors.ts';
+import { ignoreMissing } from '../../../../common/base/system-errors.ts';
 import { isDigest } from '../../../../common/docker/build/context-manifest.ts';
 import { CONTEXT_INCOMPLETE } from '../../../../common/docker/build/inputs.ts';
 import { dateOf, quoted } from '../../../../common/formats/tar/entry.ts';
@@ -94,8 +94,4 @@ export class BlobStore {
     }
     return bytes;
   }
-}
-
-function ignoreMissing(error: unknown): undefined {
-  if (errorCode(error) !== 'ENOENT') throw error;
 }
