@@ -12,7 +12,6 @@ import type { Flow, RelaySockets } from '../kernel/sockets/relay-sockets.ts';
 import type { Netns } from '../kernel/types.ts';
 import { proxyHeader } from './header.ts';
 import { RoundRobin } from './round-robin.ts';
-import { reset, splice } from './splice.ts';
 
 /** So long may the kernel's rules take to lead the clients of a port past the relay. */
 const GOODBYE_MS = 1_000;
@@ -199,4 +198,28 @@ function flowOf(socket: Socket): Flow | undefined {
     source: { address: plain(remoteAddress), port: remotePort },
     destination: { address: plain(localAddress), port: localPort },
   };
+}
+
+/** Copies both ways, each until its end. What breaks one connection resets the other. */
+function splice(client: Socket, backend: Socket): void {
+  for (const [one, other] of [
+    [client, backend],
+    [backend, client],
+  ] as const) {
+    one.pipe(other);
+    one.on('error', () => {}); // `close` tells of it.
+    one.once('close', (isBroken) => {
+      if (isBroken) reset(other);
+      // Nobody reads it any more, and it is to be heard when it ends.
+      else other.resume();
+    });
+  }
+}
+
+/** Node.js cannot reset a socket at every moment, and would then keep it for good. */
+export function reset(socket: Socket): void {
+  const { connecting, writableEnded, writableFinished, writableLength } = socket;
+  const isEnding = writableEnded && !writableFinished && writableLength === 0;
+  if (connecting || isEnding) socket.destroy();
+  else socket.resetAndDestroy();
 }

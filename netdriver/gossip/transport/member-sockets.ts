@@ -1,3 +1,4 @@
+import { createPublicKey, type KeyObject, sign } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import {
@@ -14,7 +15,12 @@ import { parseIpPort } from '../../../common/net/ip-port.ts';
 import { listenError } from '../../../common/net/listen-error.ts';
 import { privateKeyOf } from '../../../common/system/crypto/ed25519.ts';
 import { peerIdOf } from '../../../common/system/crypto/gossip-identity.ts';
-import { selfSigned } from './certificate.ts';
+import { ALWAYS_VALID, BIT_STRING, der, SEQUENCE, VERSION_3 } from '../../base/der.ts';
+
+/** id-Ed25519 (RFC 8410, section 3). */
+const ALGORITHM = Buffer.from('300506032b6570', 'hex');
+const SERIAL = Buffer.from('020101', 'hex');
+const NO_NAME = der(SEQUENCE);
 
 /** What a connection is for. It is agreed on by ALPN, within the handshake of TLS. */
 export type Purpose = 'swarm-requests/1' | 'swarm-pubsub/1' | LinkProtocol;
@@ -173,4 +179,18 @@ function ipPortOf(addr: string): { ip: string; port: number } {
   const parsed = parseIpPort(addr);
   if (!parsed) throw new Error(`"${addr}" is not an IP address with a port`);
   return parsed;
+}
+
+/**
+ * A certificate (PEM) that an Ed25519 key gives itself: TLS needs one to prove the key. It says nothing
+ * else, and nobody looks at more of it than at the key.
+ */
+export function selfSigned(key: KeyObject): string {
+  const publicKey = createPublicKey(key).export({ format: 'der', type: 'spki' });
+  const names = [NO_NAME, ALWAYS_VALID, NO_NAME];
+  const content = der(SEQUENCE, VERSION_3, SERIAL, ALGORITHM, ...names, publicKey);
+  const signature = der(BIT_STRING, Buffer.of(0), sign(null, content, key));
+  const text = der(SEQUENCE, content, ALGORITHM, signature).toString('base64');
+  const lines = text.match(/.{1,64}/g) ?? [];
+  return ['-----BEGIN CERTIFICATE-----', ...lines, '-----END CERTIFICATE-----', ''].join('\n');
 }

@@ -8,12 +8,13 @@ import {
   type Message,
   TopicValidatorResult,
 } from '@chainsafe/libp2p-gossipsub';
-import type { Connection, PeerId, StreamHandler, Topology } from '@libp2p/interface';
+import { privateKeyFromRaw } from '@libp2p/crypto/keys';
+import type { Connection, PeerId, PrivateKey, StreamHandler, Topology } from '@libp2p/interface';
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { TokenBuckets } from '../../../common/async/token-bucket.ts';
+import { privateKeyOf, rawPublicKey } from '../../../common/system/crypto/ed25519.ts';
 import { Heartbeat } from './heartbeat.ts';
-import { libp2pKey } from './libp2p-key.ts';
 import { incoming, outgoing, SILENT } from './pubsub-streams.ts';
 
 /**
@@ -232,4 +233,12 @@ export function publishLimit(clock: Clock, { isMember }: Pick<PubsubInit, 'isMem
       ? TopicValidatorResult.Accept
       : TopicValidatorResult.Ignore;
   };
+}
+
+/**
+ * The libp2p key that belongs to an Ed25519 seed of 32 bytes: what `generateKeyPairFromSeed` makes of
+ * it, by OpenSSL. In JavaScript the public key takes 20 ms, in which the event loop serves nobody.
+ */
+export function libp2pKey(seed: Uint8Array): PrivateKey {
+  return privateKeyFromRaw(Buffer.concat([seed, rawPublicKey(privateKeyOf(seed))]));
 }

@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { UndoStack } from '../../../common/async/undo.ts';
@@ -8,11 +9,18 @@ import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
 import type { CdiRegistry } from '../../runtime/oci/cdi/registry.ts';
-import { cgroupDirectory, cgroupParent, cgroupsPath } from '../../runtime/oci/cgroups-path.ts';
+import {
+  cgroupDirectory,
+  cgroupParent,
+  cgroupsPath,
+  usesSystemd,
+} from '../../runtime/oci/cgroups-path.ts';
 import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { buildSpec } from '../../runtime/oci/spec.ts';
 import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { oomKills } from '../../runtime/system/cgroup-stats.ts';
+import { readOrEmpty } from '../../runtime/system/optional-files.ts';
 import type { FsHelper } from '../files/helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
@@ -26,7 +34,6 @@ import { withImagesMounted } from '../volume/image-mounts.ts';
 import type { Volumes } from '../volume/volumes.ts';
 import type { PlatformChecks } from './checks/platform.ts';
 import { checkStart } from './checks/start.ts';
-import { hadOomKill, markOomLog } from './oom-kills.ts';
 import { seedVolumes } from './seed-volumes.ts';
 import { Accounts } from './spec/accounts.ts';
 import type { ApiSockets } from './spec/api-sockets.ts';
@@ -34,6 +41,9 @@ import { withCdiEdits } from './spec/cdi-edits.ts';
 import type { SharedMemory } from './spec/shared-memory.ts';
 import { specInput } from './spec/spec-input.ts';
 import { mountFailed, networkFailed, withStartReason } from './start-reason.ts';
+
+/** In the container's run directory, which outlives the daemon but not the kernel log. */
+const POSITION_FILE = 'kernel-log-position';
 
 export interface StarterComponents {
   readonly clock: Clock;
@@ -256,4 +266,25 @@ function startError(error: unknown): unknown {
     /executable file not found|no such file or directory|permission denied|is a directory|not a directory/;
   const code = userError.test(message) ? 'SWM_INVALID_ARGUMENT' : 'SWM_INTERNAL';
   return new SwarmError(code, message, { cause: error });
+}
+
+/** Call before each start. */
+async function markOomLog(runtime: Runtime, spec: OciSpec, runDir: string): Promise<void> {
+  if (!usesSystemd(spec.linux.cgroupsPath)) return;
+  await writeFile(join(runDir, POSITION_FILE), String(await runtime.oomLog.position()));
+}
+
+/** Whether the OOM killer ended a process of the container's last run. Call before its cleanup. */
+async function hadOomKill(
+  runtime: Runtime,
+  { id, state }: ContainerRecord,
+  { cgroup, runDir }: { readonly cgroup: string; readonly runDir: string },
+): Promise<boolean> {
+  const count = await oomKills(cgroup, runtime.features.cgroupVersion);
+  if (count !== undefined) return count > 0;
+  if (!runtime.features.systemd) return false;
+  // Earlier releases wrote no such file.
+  const position = await readOrEmpty(join(runDir, POSITION_FILE));
+  const since = position ? Number(position) : undefined;
+  return runtime.oomLog.hasKilled({ id, pid: state.pid, since });
 }

@@ -1,12 +1,15 @@
 import { SwarmError } from '../../../common/base/errors.ts';
+import { parseSeccompProfile } from '../../../common/docker/containers/seccomp-parser.ts';
 import type { OciSeccomp } from '../../../common/docker/containers/seccomp-profile.ts';
 import type { HostConfig } from '../config-types.ts';
 import { type AppArmorState, appArmorProfile } from './apparmor.ts';
 import { capabilities } from './capabilities.ts';
 import { checkIsolation } from './isolation.ts';
-import { seccompFilter } from './seccomp.ts';
-import type { SeccompMachine } from './seccomp-filter.ts';
+import { defaultSeccompProfile } from './seccomp-default.ts';
+import { compileSeccomp, type SeccompMachine } from './seccomp-filter.ts';
 import { parseSecurityOptions } from './security-options.ts';
+
+const BUILT_IN = defaultSeccompProfile();
 
 /** What the machine has to keep containers where they belong. */
 export interface SecurityFeatures extends SeccompMachine {
@@ -98,5 +101,29 @@ function checkOwnCgroups(
     'SWM_FAILED_PRECONDITION',
     `the security option writable-cgroups requires a private cgroup namespace and ` +
       `cgroup v2, found ${found}`,
+  );
+}
+
+/**
+ * The filter of a container with the capabilities `granted`. `option` is `unconfined`, `builtin`, or the
+ * text of a profile, which counts for privileged containers too. Throws SWM_INVALID_ARGUMENT for a bad
+ * profile, SWM_FAILED_PRECONDITION for any profile where the kernel has no filters.
+ */
+function seccompFilter(
+  option: string,
+  granted: readonly string[],
+  host: SeccompMachine & { readonly privileged: boolean; readonly seccomp: boolean },
+): OciSeccomp | undefined {
+  if (option === 'unconfined') return undefined;
+  if (option === 'builtin') {
+    if (host.privileged || !host.seccomp) return undefined;
+    return compileSeccomp(BUILT_IN, granted, host);
+  }
+  const profile = parseSeccompProfile(option);
+  if (host.seccomp) return compileSeccomp(profile, granted, host);
+  throw new SwarmError(
+    'SWM_FAILED_PRECONDITION',
+    'seccomp is not enabled in the kernel of this node, so a custom profile cannot be applied',
+    { hint: 'Omit the profile, or use a node whose kernel has CONFIG_SECCOMP_FILTER.' },
   );
 }

@@ -4,7 +4,7 @@ import { generateKeyPairFromSeed } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import { privateKeyOf } from '../../../../common/system/crypto/ed25519.ts';
 import { peerIdOf } from '../../../../common/system/crypto/gossip-identity.ts';
-import { libp2pKey } from '../../../../netdriver/gossip/transport/libp2p-key.ts';
+import { libp2pKey } from '../../../../netdriver/gossip/transport/pubsub.ts';
 import fc from '../../../support/fast-check.ts';
 
 test('key and peer id of a seed are those of libp2p', async () => {

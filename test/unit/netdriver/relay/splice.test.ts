@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { reset } from '../../../../netdriver/relay/splice.ts';
+import { reset } from '../../../../netdriver/relay/relay.ts';
 
 test('a connection that breaks while it ends is closed, as any other', async () => {
   const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');

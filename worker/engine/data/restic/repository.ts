@@ -1,4 +1,4 @@
-import { readdir } from 'node:fs/promises';
+import { lstat, opendir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { onAbort } from '../../../../common/async/abort.ts';
@@ -24,7 +24,6 @@ import {
   type TransferOptions,
   transfer,
 } from './commands.ts';
-import { countEntries } from './count-entries.ts';
 import { errorOf, isFailure, omissionIn, ResticError } from './failure.ts';
 import { INPUT_COMMAND } from './process.ts';
 import { reviewBackups } from './retention.ts';
@@ -245,4 +244,23 @@ export class Repository {
 function cannotLock(error: unknown): error is ResticError {
   if (!(error instanceof ResticError)) return false;
   return error.failure === 'locked' || /Save\(<lock\/|unable to create lock/.test(error.wording);
+}
+
+/** The regular files and directories at and below `path`, as restic's summary counts them. */
+async function countEntries(path: string, signal: AbortSignal): Promise<number> {
+  const stats = await lstat(path);
+  if (!stats.isDirectory()) return Number(stats.isFile());
+  // latin1 keeps names that are not UTF-8.
+  const pending = [Buffer.from(path).toString('latin1')];
+  const options = { encoding: 'latin1', bufferSize: 512 } as const;
+  let count = 0;
+  for (let dir = pending.pop(); dir !== undefined; dir = pending.pop()) {
+    signal.throwIfAborted();
+    count++;
+    for await (const entry of await opendir(Buffer.from(dir, 'latin1'), options)) {
+      if (entry.isDirectory()) pending.push(`${dir}/${entry.name}`);
+      else if (entry.isFile()) count++;
+    }
+  }
+  return count;
 }

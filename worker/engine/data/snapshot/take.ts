@@ -1,4 +1,6 @@
+import { PassThrough } from 'node:stream';
 import type { Clock } from '../../../../common/async/clock.ts';
+import { readJsonLines } from '../../../../common/async/json-lines.ts';
 import { allOf } from '../../../../common/async/undo.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import {
@@ -7,9 +9,10 @@ import {
   type SnapshotRequest,
 } from '../../../../common/data/backups/snapshot.ts';
 import { formatDuration } from '../../../../common/formats/duration.ts';
+import { interrupted } from '../transfer/frames.ts';
+import { runOperation } from '../transfer/transfer-process.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
-import type { CopyOptions, PassRequest } from './copy-operation.ts';
-import { CopyProcess } from './copy-process.ts';
+import type { CopyOptions, PassEvent, PassRequest } from './copy-operation.ts';
 import { type HookComponents, withHooks } from './hooks.ts';
 import { type PauseComponents, whilePaused, writersOf } from './pause.ts';
 import { Watchdog } from './watchdog.ts';
@@ -99,4 +102,38 @@ function pauseExpired({ maxPauseMs }: SnapshotRequest, passMs: number | undefine
   return new SwarmError('SWM_FAILED_PRECONDITION', message, {
     hint: "Raise max_pause in the volume's x-snapshot (or --snapshot-max-pause), or keep the node's volumes on a filesystem with reflinks, such as XFS or btrfs.",
   });
+}
+
+/** One transfer process for all passes of a snapshot, so that the pause includes no start. */
+class CopyProcess {
+  readonly #requests = new PassThrough();
+  readonly #events: AsyncGenerator<PassEvent>;
+  readonly #result: Promise<TreeSize[]>;
+  readonly #onProgress: JobOptions['onProgress'];
+
+  constructor(options: CopyOptions, { onProgress, signal }: JobOptions) {
+    const output = new PassThrough();
+    const write = async (chunk: Buffer) => void output.write(chunk);
+    this.#onProgress = onProgress;
+    this.#events = readJsonLines<PassEvent>(output);
+    this.#result = runOperation('snapshot', options, { input: this.#requests, signal, write });
+    void this.#result.catch(() => undefined).then(() => output.end());
+  }
+
+  async pass(request: PassRequest): Promise<void> {
+    this.#requests.write(`${JSON.stringify(request)}\n`);
+    for (let next = await this.#events.next(); !next.done; next = await this.#events.next()) {
+      const { bytes, isDone, totalBytes } = next.value;
+      this.#onProgress({ step: 'snapshot', bytes, totalBytes });
+      if (isDone) return;
+    }
+    await this.#result;
+    throw interrupted();
+  }
+
+  /** Lets a running pass end, and completes the copies. The process is gone when this settles. */
+  finish(): Promise<TreeSize[]> {
+    this.#requests.end();
+    return this.#result;
+  }
 }
