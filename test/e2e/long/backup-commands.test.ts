@@ -8,7 +8,7 @@ import type { Conversation } from '../conversation.ts';
 import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';
 import { commandsOf } from '../manual-commands.ts';
 
-const GUIDE = 'docs/guides/volume-backups.md';
+const GUIDE = 'docs/guides/backups.md';
 const WORKER = 'worker-1';
 /** Prints each distinct command line of a host's processes, until its input ends. */
 const WATCH_ARGUMENTS = `
