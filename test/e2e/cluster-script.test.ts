@@ -104,7 +104,7 @@ test('the quick start of the README scales the demo and reaches it', { skip }, a
 });
 
 test('the overlay tutorial prints what the page shows', { skip }, async () => {
-  const steps = stepsOf('docs/guides/overlay-tutorial.md');
+  const steps = stepsOf('docs/guides/lab.md#explore-overlay-networks');
   assert.ok(steps.length > 10, `${steps.length} steps`);
   for (const step of steps) {
     const run = async () => {

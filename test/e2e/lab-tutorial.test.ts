@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { type CommandResult, converges, noLab, script, shell } from './lab.ts';
 import { assertOutput, blocks, commandsOf, stepsOf } from './manual-commands.ts';
 
-const PAGE = 'docs/guides/lab-tutorial.md';
+const PAGE = 'docs/guides/lab.md#create-a-swarm-by-hand';
 const TOKEN = /SWMTKN\S+/;
 /** These only read, and depend on a node's registration or on gossip. */
 const REPEATABLE = /^(curl|swarmctl node ls)\b/;

@@ -42,8 +42,20 @@ export function assertOutput({ command, output }: Step, actual: string): void {
 
 /** The lines of each code block in `language`. */
 export function blocks(page: string, language: string): string[][] {
-  const found = readFileSync(page, 'utf8').matchAll(/^```(\w*)\n([\s\S]*?)\n```$/gm);
+  const found = textOf(page).matchAll(/^```(\w*)\n([\s\S]*?)\n```$/gm);
   return Array.from(found)
     .filter(([, name]) => name === language)
     .map(([, , text = '']) => text.split('\n'));
+}
+
+/** A whole page, or for `PATH#ANCHOR` the second-level section with that anchor. */
+function textOf(page: string): string {
+  const [path = '', anchor] = page.split('#');
+  const text = readFileSync(path, 'utf8');
+  if (anchor === undefined) return text;
+  const section = text
+    .split(/^## /m)
+    .find((part) => part.toLowerCase().replaceAll(' ', '-').startsWith(`${anchor}\n`));
+  assert.ok(section, `${path} has no section #${anchor}`);
+  return section;
 }

@@ -165,9 +165,9 @@ test('the original Compose file and a repeat keep what was written since', { ski
 
 test("the guide's way back carries the new rows", { skip }, async () => {
   const rows = await inDb(...PSQL, ROWS);
-  const guide = readFileSync('docs/guides/migrating-from-docker-swarm.md', 'utf8');
+  const guide = readFileSync('docs/guides/migrating.md', 'utf8');
   const [, script = assert.fail('no commands')] =
-    /## The way back.*?```sh\n(.*?)```/s.exec(guide) ?? [];
+    /## Go back to Docker Swarm.*?```sh\n(.*?)```/s.exec(guide) ?? [];
   await old.shell(script.replaceAll(' busybox ', ` ${image('busybox')} `));
   await old.runs('shop_db');
   assert.equal(await old.exec('shop_db', ...PSQL, ROWS), rows);

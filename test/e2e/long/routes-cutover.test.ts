@@ -10,7 +10,7 @@ import { COMMAND, installApplication, mountFlags } from '../route-changes/applic
 import { describeOutcome, isOk, VerifyingClient } from '../route-changes/client.ts';
 import type { Probe } from '../route-changes/client-main.ts';
 
-const GUIDE = readFileSync('docs/guides/migrating-from-traefik.md', 'utf8');
+const [, GUIDE = ''] = readFileSync('docs/guides/migrating.md', 'utf8').split('## Replace Traefik');
 const [ASIDE, COPY, ADD, SWITCH, BACK, DRAIN, LIST_CLIENTS, REMOVE, ORDER] = Array.from(
   GUIDE.matchAll(/```sh\n(.*?)```/gs),
   ([, script]) => script,
