@@ -117,7 +117,7 @@ test("the documented restic commands select one cluster's data", AS_ROOT, async 
     await node.write('shop_db', cluster);
     await node.backUp(target, ['shop_db'], OPTIONS, cluster);
   }
-  const commands = ['docs/guides/backups.md', 'docs/internals/restic.md'].flatMap(
+  const commands = ['docs/guides/backups.md', 'docs/internals/backups.md'].flatMap(
     (page) => fs.readFileSync(page, 'utf8').match(/^restic (snapshots|restore) .*/gm) ?? [],
   );
   assert.equal(commands.length, 3);
