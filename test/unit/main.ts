@@ -43,7 +43,7 @@ function writeGroup(folder: string, name: string, files: readonly string[]): str
   const lines = [
     "import { before, suite } from 'node:test';",
     "import { expectExit } from '../support/expect-exit.js';",
-    "import { loadSuite } from './load-suite.js';",
+    "import { loadSuite } from '../unit/load-suite.js';",
     ...suites,
     `suite('the end of ${name}', () => before(expectExit));`,
   ];
