@@ -23,6 +23,7 @@ for step; do
         test/unit/architecture/main.ts packaging/default-config.ts; do
         node --import tsx "$generator" --write
       done
+      node --import tsx test/unit/docs/manual-size.ts --print
       ;;
     *)
       echo "there is no build step named $step; the steps are proto, raft, ts, npm and docs" >&2

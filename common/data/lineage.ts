@@ -1,4 +1,4 @@
-// Whether one copy of a volume contains another's writes. See docs/internals/lineage.md.
+// Whether one copy of a volume contains another's writes. See docs/internals/volumes.md#lineage.
 
 import {
   type DataSize,

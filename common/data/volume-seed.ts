@@ -1,4 +1,4 @@
-// How a service spec carries the files of a seeded volume: see docs/internals/seeded-volumes.md.
+// How a service spec carries the files of a seeded volume: see docs/internals/volumes.md#seeded-volumes.
 import { posix } from 'node:path';
 import { SEED_DIRECTORY } from './volume-policy.ts';
 

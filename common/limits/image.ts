@@ -95,7 +95,7 @@ export const BUILD_LIMITS = {
   },
 } as const satisfies LimitTable;
 
-/** The [context cache](../internals/build-contexts.md) of a node. A main context with more entries is sent whole. */
+/** The [context cache](../internals/images.md#build-contexts) of a node. A main context with more entries is sent whole. */
 export const CONTEXT_LIMITS = {
   entries: {
     subject: 'files and directories of a cached context',
@@ -117,7 +117,7 @@ export const CONTEXT_LIMITS = {
 const UNUSED_UPLOADS_HINT =
   'Images that no service or revision uses are removed after an hour. An admin can remove others with `image rm`.';
 
-/** Images that a client [builds and uploads](../guides/ci.md) for a stack. */
+/** Images that a client [builds and uploads](../guides/images.md#deploy-from-ci) for a stack. */
 export const UPLOAD_LIMITS = {
   image: {
     subject: 'an uploaded image, both as an archive and unpacked',

@@ -91,7 +91,7 @@ export type LeaderState = 'connected' | 'late' | 'lost';
 /** An entry node has `requested` a sleeping service, and the node with its reserve has `started` it. */
 export type WakeSignal = 'requested' | 'started';
 
-/** How nodes without a leader wake services. See docs/internals/without-leader.md. */
+/** How nodes without a leader wake services. See docs/internals/entry-proxy.md#without-a-leader. */
 export interface WakeSignals {
   /** Replaces this node's services. */
   publish(signal: WakeSignal, serviceIds: ReadonlySet<string>): void;

@@ -1,5 +1,5 @@
 // The package's `swarmd`. It compiles a module when one of its exports is first read, because V8
-// keeps the source and the metadata of all that it has loaded. See docs/internals/idle.md.
+// keeps the source and the metadata of all that it has loaded. See docs/internals/programs.md#the-daemon-at-rest.
 
 import { compileFunction } from 'node:vm';
 import { ModuleArchive } from './archive.ts';

@@ -116,9 +116,9 @@ test('the overlay tutorial prints what the page shows', { skip }, async () => {
   }
 });
 
-test("the README's Compose demo builds, migrates and stores a note", { skip }, async () => {
+test("the guide's Compose demo builds, migrates and stores a note", { skip }, async () => {
   let output = '';
-  for (const command of commandsOf('README.md', 'docs/demo')) {
+  for (const command of commandsOf('docs/guides/lab.md', 'docs/demo')) {
     const { stdout, stderr, code } = await shell(command);
     assert.equal(code, 0, `${command}\n${stdout}\n${stderr}`);
     output = stdout;

@@ -1,6 +1,6 @@
 // The types of `/alerts` and `/webhooks`, and of the requests that webhooks receive.
 
-/** Stable: receivers match on these. docs/guides/alerts.md describes each. */
+/** Stable: receivers match on these. docs/reference/alert-kinds.md describes each. */
 export type AlertKind =
   | 'not-serving'
   | 'route-errors'

@@ -1,4 +1,4 @@
-// Our extensions of the build API; docs/internals/build-contexts.md has the protocol.
+// Our extensions of the build API; docs/internals/images.md#build-contexts has the protocol.
 import { invalid } from '../../base/errors.ts';
 
 /** The first member of the archive for `POST /build/context`: the digests of the pages, one per line. */

@@ -1,4 +1,4 @@
-// Which volumes a workload may mount. See docs/internals/volume-ownership.md.
+// Which volumes a workload may mount. See docs/internals/volumes.md#ownership.
 
 import {
   belongsTo,

@@ -1,4 +1,4 @@
-// Rewrites the state of a lost cluster into that of its successor. See docs/internals/cluster-backups.md.
+// Rewrites the state of a lost cluster into that of its successor. See docs/internals/backups.md#cluster-backups.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { newId } from '../../../common/base/ids.ts';

@@ -1,4 +1,4 @@
-// Which of a name's backups holds the data that a record describes. See docs/internals/cluster-backups.md.
+// Which of a name's backups holds the data that a record describes. See docs/internals/backups.md#cluster-backups.
 
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import { shortBackupId } from '../../../common/data/backups/text.ts';

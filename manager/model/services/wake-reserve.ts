@@ -1,4 +1,4 @@
-// Which sleeping services a node may start without a leader. See docs/internals/without-leader.md.
+// Which sleeping services a node may start without a leader. See docs/internals/entry-proxy.md#without-a-leader.
 
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { WakeReserve } from '../../../proto/gen/swarm/autoscale.ts';

@@ -48,7 +48,7 @@ interface TrialInit {
   readonly doubt: string;
 }
 
-/** Judges a new task by clients' requests. See docs/internals/response-checks.md. */
+/** Judges a new task by clients' requests. See docs/internals/canaries.md#response-checks. */
 export class Trial {
   readonly #init: TrialInit;
   readonly #baseline: Baseline;

@@ -19,7 +19,7 @@ const RELAPSE_MS = 5 * 60_000;
 
 type State = Pick<FailingRoute, 'isDown' | 'response' | 'taskIds'>;
 
-/** Decides whether a route's requests fail on this node. See docs/internals/response-checks.md. */
+/** Decides whether a route's requests fail on this node. See docs/internals/canaries.md#response-checks. */
 export class RouteCondition {
   readonly evidence: Evidence;
   state: State | undefined;

@@ -24,7 +24,7 @@ export const EXTENSION_OPTIONS = {
     post_start_timeout:
       'the time that all `post_start` hooks of a container may take; default `2m`',
     api_socket:
-      'gives the tasks an [API socket](../guides/api-sockets.md): a role, or `ROLE:STACK,…`',
+      'gives the tasks an [API socket](../guides/users.md#give-a-service-access-to-the-api): a role, or `ROLE:STACK,…`',
   },
   'services.*.ports[]': {
     prefer: '`local` keeps connections on the receiving node while it has a healthy task',

@@ -80,7 +80,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       warn('pre_start[].per_replica', 'ignored: the step runs once for the whole service'),
       honour(
         under('post_start[]', HOOK),
-        '[hooks](../guides/sidecars.md#hooks) that run in each container before its task gets traffic',
+        '[hooks](container-options.md#hooks) that run in each container before its task gets traffic',
       ),
       honour(under('pre_stop[]', HOOK), 'hooks that run after draining, before the stop signal'),
       honour('restart', 'the restart policy, unless `deploy.restart_policy` is set'),
@@ -140,7 +140,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       warn('external_links', 'ignored: join the network of that service, and use its name'),
       honour(
         'network_mode',
-        '`host`, `bridge`, `none`, a network, or `service:NAME` for a [sidecar](../guides/sidecars.md); `container:` is refused',
+        '`host`, `bridge`, `none`, a network, or `service:NAME` for a [sidecar](../guides/services.md#add-a-sidecar-or-a-hook); `container:` is refused',
       ),
       honour(under('networks.*', 'aliases driver_opts interface_name'), 'as in Compose'),
       honour('networks.*.ipv4_address', "the service's VIP"),
@@ -225,7 +225,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
       warn('isolation', WINDOWS),
       honour(
         'secrets[].source secrets[].target',
-        'a [build secret](../guides/builds.md#secrets) from `file` or `environment`; `target` is its ID',
+        'a [build secret](../guides/images.md#use-a-secret-in-a-build) from `file` or `environment`; `target` is its ID',
       ),
       warn('secrets[].uid secrets[].gid secrets[].mode', 'ignored: set it in `RUN --mount`'),
       honour(

@@ -1,4 +1,4 @@
-// The README's demo survives the loss of every host.
+// The demo project survives the loss of every host.
 import assert from 'node:assert/strict';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';

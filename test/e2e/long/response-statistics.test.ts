@@ -1,4 +1,4 @@
-// The figures of docs/internals/response-checks.md.
+// The figures of docs/internals/canaries.md#response-checks.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { failedGoodReleases } from '../../unit/manager/workloads/response-checks/good-releases.ts';

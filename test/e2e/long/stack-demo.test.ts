@@ -5,7 +5,7 @@ import { Lab, lines, noLab, shell } from '../lab.ts';
 import { commandsOf } from '../manual-commands.ts';
 import { Traffic } from '../traffic.ts';
 
-/** The demo of the README and the guide, in a lab without a registry. */
+/** The demo of the guides, in a lab without a registry. */
 const skip = noLab;
 const PORT = 8000;
 const APP = 'web/www/cgi-bin/index.cgi';
@@ -52,9 +52,9 @@ after(async () => {
   await lab?.down();
 });
 
-test("the README's commands build, migrate and serve", { skip }, async (t) => {
+test("the guide's commands build, migrate and serve", { skip }, async (t) => {
   let output = '';
-  for (const command of commandsOf('README.md', 'docs/demo')) {
+  for (const command of commandsOf('docs/guides/lab.md', 'docs/demo')) {
     const { code, stdout, stderr } = await shell(command);
     t.diagnostic(`${command}\n${stdout}\n${stderr}`);
     assert.equal(code, 0, stderr);

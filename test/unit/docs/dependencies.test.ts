@@ -68,7 +68,9 @@ test('every package of the run time is imported by the product', () => {
 });
 
 test('every tool is used: by a script, by a test, or by the generator of code', () => {
-  const commands = [...Object.values(manifest.scripts), readFileSync('buf.gen.yaml', 'utf8')];
+  const commands = ['buf.gen.yaml', 'packaging/build.sh', 'test/support/lint.sh'].map((path) =>
+    readFileSync(path, 'utf8'),
+  );
   const imported = importsOf(files.filter((path) => path.endsWith('.ts')));
   // How the tools that are not imported are started.
   const started: Readonly<Record<string, string>> = {

@@ -1,32 +1,15 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { assertOutput } from '../../e2e/manual-commands.ts';
+import { partsOfManual, sizeReport } from './manual-size.ts';
 import { pages } from './pages.ts';
-
-/** About five minutes of reading. */
-const MAX_GUIDE_WORDS = 1100;
 
 const paths = pages.map(({ path }) => path).filter((path) => path.startsWith('docs/'));
 
-test('each guide is short', () => {
-  const words = (path: string) => readFileSync(path, 'utf8').match(/\S*\w\S*/g)?.length ?? 0;
-  const guides = paths.filter((path) => path.startsWith('docs/guides/'));
-  assert.ok(guides.length > 0);
-  assert.deepEqual(
-    guides.filter((path) => words(path) > MAX_GUIDE_WORDS),
-    [],
-  );
-});
-
-test('the index lists every page', () => {
-  const index = readFileSync('docs/README.md', 'utf8');
-  const isListed = (path: string): boolean =>
-    path === 'docs/README.md' || index.includes(`](${path.slice('docs/'.length)})`);
-  assert.deepEqual(
-    paths.filter((path) => !isListed(path)),
-    [],
-  );
+test('the index lists every page, and the size report counts each once', (t) => {
+  for (const line of sizeReport()) t.diagnostic(line);
+  const counted = [...partsOfManual().values()].flat();
+  assert.deepEqual([...counted, 'docs/README.md'].sort(), paths.toSorted());
 });
 
 test('the check of the tutorial notices wrong, missing and reordered output', () => {

@@ -1,6 +1,6 @@
 # Run with: promtool test rules FILE
 rule_files:
-  - ../../packaging/root/usr/share/swarm-ts/prometheus-rules.yml
+  - ../../../packaging/root/usr/share/swarm-ts/prometheus-rules.yml
 tests:
   - name: a failover does not restart the wait, and a rolling update does not fire
     interval: 1m

@@ -1,5 +1,5 @@
 // The only code that replaces or deletes a volume's directory, or gives up a standby copy. Each function
-// checks its reason, and keeps what it cannot prove to be redundant. See docs/internals/lineage.md.
+// checks its reason, and keeps what it cannot prove to be redundant. See docs/internals/volumes.md#lineage.
 
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';

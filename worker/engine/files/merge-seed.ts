@@ -1,4 +1,4 @@
-// The three-way merge of a seed into a volume: see docs/internals/seeded-volumes.md.
+// The three-way merge of a seed into a volume: see docs/internals/volumes.md#seeded-volumes.
 
 import { readFile } from 'node:fs/promises';
 import { posix } from 'node:path';

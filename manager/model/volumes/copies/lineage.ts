@@ -1,4 +1,4 @@
-// What a home's lineage says about its standby copy and its backups. See docs/internals/lineage.md.
+// What a home's lineage says about its standby copy and its backups. See docs/internals/volumes.md#lineage.
 
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import type { CopyVersion } from '../../../../common/data/lineage.ts';

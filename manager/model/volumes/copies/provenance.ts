@@ -1,4 +1,4 @@
-// Which backups stand for a restored or adopted copy until it has its own. See docs/internals/cluster-backups.md.
+// Which backups stand for a restored or adopted copy until it has its own. See docs/internals/backups.md#cluster-backups.
 
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../../../common/data/lineage.ts';

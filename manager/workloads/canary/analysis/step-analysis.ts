@@ -60,7 +60,7 @@ const OUTAGE_ERROR_RATE = 0.8;
 /** So much higher an error rate is no measured pass, even if chance could explain it. */
 const INCONCLUSIVE_EXCESS = 0.05;
 
-/** Judges one step of a canary in bounded memory. See docs/internals/canary-analysis.md. */
+/** Judges one step of a canary in bounded memory. See docs/internals/canaries.md#the-test. */
 export class StepAnalysis {
   readonly #init: StepInit;
   readonly #totals: Versions<Counts> = { stable: noCounts(), canary: noCounts() };

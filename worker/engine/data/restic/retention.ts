@@ -35,7 +35,7 @@ const versionIn = ({ version }: CatalogEntry): CopyVersion => version ?? UNKNOWN
 
 /**
  * The only code that chooses backups to remove. One goes if a user named it, or if the retention has
- * passed it and a backup that stays descends from it. See docs/internals/lineage.md.
+ * passed it and a backup that stays descends from it. See docs/internals/volumes.md#lineage.
  */
 export function reviewBackups(
   entries: readonly CatalogEntry[],

@@ -45,7 +45,7 @@ interface Usage {
   lockHolders: number;
 }
 
-/** Starts the restic processes of a daemon. See docs/internals/restic.md. */
+/** Starts the restic processes of a daemon. See docs/internals/backups.md#restic. */
 export class ResticRunner {
   readonly #clock: Clock;
   readonly #init: RunnerInit;

@@ -33,7 +33,7 @@ export type SnapshotAction<T> = (
 
 type Parts = TakeComponents & SnapshotStoreComponents;
 
-/** Crash-consistent local copies of volumes. See docs/internals/snapshots.md. */
+/** Crash-consistent local copies of volumes. See docs/internals/data-operations.md#snapshots. */
 export class VolumeSnapshots implements Startable {
   readonly #parts: Parts;
   readonly #store: SnapshotStore;

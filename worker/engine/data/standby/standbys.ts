@@ -27,7 +27,7 @@ export interface StandbysComponents extends StandbyStoreComponents {
   readonly reserve: Pick<DiskReserve, 'freeSpace'>;
 }
 
-/** This node's side of standby copies. See docs/internals/volume-transfer.md. */
+/** This node's side of standby copies. See docs/internals/data-operations.md#transfer. */
 export class VolumeStandbys implements Seeds {
   readonly source: StandbySource;
   readonly target: StandbyTarget;

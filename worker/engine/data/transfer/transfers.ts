@@ -57,7 +57,7 @@ export interface Seeds {
 
 export type Streaming = Required<OperationIo>;
 
-/** This node's side of volume moves, as source or target. See docs/internals/volume-transfer.md. */
+/** This node's side of volume moves, as source or target. See docs/internals/data-operations.md#transfer. */
 export class VolumeTransfers {
   readonly backups: VolumeBackups;
   readonly #volumes: Volumes;
