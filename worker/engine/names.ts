@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { type Random, randomInt } from '../../common/base/random.ts';
 import { isVolumeName } from '../../common/docker/containers/volume-name.ts';
 import { ENGINE_LIMITS } from '../../common/limits/engine.ts';
@@ -20,8 +20,7 @@ const THINGS =
 export function checkName(name: string): void {
   checkLimit(ENGINE_LIMITS.containerName, 'name', name.length);
   if (VALID.test(name)) return;
-  const message = `Invalid container name (${name}), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  throw invalid(`Invalid container name (${name}), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`);
 }
 
 /** Throws SWM_INVALID_ARGUMENT. Unlike Docker, accepts one-character names. */
@@ -32,7 +31,7 @@ export function checkVolumeName(name: string): void {
     `"${name}" includes invalid characters for a local volume name, only ` +
     '"[a-zA-Z0-9][a-zA-Z0-9_.-]" are allowed. If you intended to pass a host directory, use ' +
     'absolute path';
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `create ${name}: ${why}`);
+  throw invalid(`create ${name}: ${why}`);
 }
 
 /** A name for a container that was given none: two words, and a number once those are taken. */

@@ -1,6 +1,6 @@
 import { chmod, lstat, mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition } from '../../common/base/errors.ts';
 
 /**
  * Creates a directory that is private to this user, or makes an existing one private. The directory
@@ -28,11 +28,8 @@ async function checkOwner(path: string): Promise<void> {
   const found = await lstat(path);
   const other = found.uid === own ? await stat(path).catch(() => found) : found;
   if (other.uid === own) return;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     `${path} is owned by user ${other.uid}, who could read and modify the daemon's data`,
-    {
-      hint: `Review its contents, then change its owner to the daemon's user: chown ${other === found ? '-h ' : ''}${own} ${path}`,
-    },
+    `Review its contents, then change its owner to the daemon's user: chown ${other === found ? '-h ' : ''}${own} ${path}`,
   );
 }

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import { ENGINE_LIMITS as LIMITS } from '../../common/limits/engine.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import { checkConfigSize, type EntryLimits } from '../runtime/config-size.ts';
@@ -65,10 +65,7 @@ export function checkConsoleSize(field: string, size: readonly number[] | undefi
 
 export function checkTerminalSize(field: string, size: number): void {
   if (size < 0) {
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `${field}: terminal size cannot be negative, found ${size}`,
-    );
+    throw invalid(`${field}: terminal size cannot be negative, found ${size}`);
   }
   checkLimit(LIMITS.terminalSize, field, size);
 }

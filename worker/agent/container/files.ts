@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { splitPair } from '../../../common/base/text.ts';
 import type { TemplateFunction } from '../../../common/formats/go-template/index.ts';
 import { expandTemplate, type TemplateScope } from '../../../common/workloads/tasks/template.ts';
@@ -95,10 +95,7 @@ function payloadFunctions(
 ): Record<string, TemplateFunction> {
   const text = (data: Uint8Array | undefined) => Buffer.from(data ?? []).toString('utf8');
   const missing = (kind: string, target: unknown) =>
-    new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `template references ${kind} "${target}", which is not set`,
-    );
+    invalid(`template references ${kind} "${target}", which is not set`);
   // Maps, since a template may call these thousands of times. The first reference to a name wins.
   const secretIds = new Map<unknown, string>(
     spec.secrets.toReversed().map((s) => [s.file?.name || s.secretName, s.secretId]),

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { join, posix } from 'node:path';
 import { Readable } from 'node:stream';
 import { UndoStack } from '../../../common/async/undo.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { newHexId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
@@ -225,10 +225,7 @@ function pathError(error: unknown, entry: ContainerEntry, { path, ref }: Contain
     });
   }
   if (code === 'EROFS') {
-    return new SwarmError(
-      'SWM_INVALID_ARGUMENT',
-      `${readOnlyPart(entry, path)} is marked read-only`,
-    );
+    return invalid(`${readOnlyPart(entry, path)} is marked read-only`);
   }
   return error;
 }

@@ -1,6 +1,6 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
 import { Dockerignore } from '../../../common/docker/dockerfile/dockerignore.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
@@ -30,13 +30,12 @@ export async function unpackContext(
       if (!isFile(root, name)) continue;
       const dockerfile = await read(root, name, (text) => text);
       if (dockerfile === '') {
-        throw new SwarmError('SWM_INVALID_ARGUMENT', `the Dockerfile (${name}) cannot be empty`);
+        throw invalid(`the Dockerfile (${name}) cannot be empty`);
       }
       await removeIgnored(root, [IGNORE_FILE, name]);
       return dockerfile;
     }
-    const message = `Dockerfile "${path}" is missing from the build context`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(`Dockerfile "${path}" is missing from the build context`);
   } finally {
     root.close();
   }

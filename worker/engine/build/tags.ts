@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { familiarReference } from '../../../common/docker/images/reference.ts';
 import { parseReference } from '../../runtime/image/store/reference.ts';
 
@@ -6,8 +6,5 @@ import { parseReference } from '../../runtime/image/store/reference.ts';
 export function nameOf(tag: string): string {
   const reference = parseReference(tag);
   if (!reference.digest) return familiarReference(reference);
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `invalid tag "${tag}": a tag cannot contain a digest`,
-  );
+  throw invalid(`invalid tag "${tag}": a tag cannot contain a digest`);
 }

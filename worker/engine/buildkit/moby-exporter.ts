@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { withLease } from '../../runtime/containerd/lease.ts';
@@ -58,9 +58,7 @@ export class MobyExporter implements Interceptor {
   #stage({ type, attributes: { name = '', push, ...attributes } }: Exporter): Exporter {
     if (type === 'image' && push) {
       const message = 'the image exporter cannot push from this node';
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-        hint: 'Build, then push the image.',
-      });
+      throw invalid(message, 'Build, then push the image.');
     }
     const tags = name.split(',').filter(Boolean);
     checkLimit(BUILD_LIMITS.entries, 'tags', tags.length);
@@ -76,9 +74,10 @@ export class MobyExporter implements Interceptor {
     const { target } = (await runtime.images.get(staging)) ?? {};
     if (!target) throw new SwarmError('SWM_INTERNAL', 'BuildKit did not store the image');
     if (isIndexType(target.mediaType)) {
-      throw new SwarmError('SWM_INVALID_ARGUMENT', 'this node cannot store an image index', {
-        hint: 'Build for one platform, without attestations.',
-      });
+      throw invalid(
+        'this node cannot store an image index',
+        'Build for one platform, without attestations.',
+      );
     }
     const { id } = await withLease(runtime.client, runtime.newLeaseId(), now(), (lease) =>
       runtime.assembler.finish(target, lease),

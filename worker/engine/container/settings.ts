@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { checkIsolation } from '../../runtime/oci/isolation.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { EventBus } from '../events.ts';
@@ -38,8 +38,7 @@ export class Settings {
     await entry.lock.run(async () => {
       const oldName = entry.record.name;
       if (wanted === oldName) {
-        const message = 'Renaming a container with the same name as its current name';
-        throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+        throw invalid('Renaming a container with the same name as its current name');
       }
       table.reserve(wanted, entry.id);
       table.release(oldName);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { resources } from '../../runtime/oci/resources.ts';
 import type { OciResources } from '../../runtime/oci/types.ts';
 import type { HostConfig } from '../types.ts';
@@ -45,8 +45,7 @@ export function planUpdate(
     entries.filter(([key, value]) => UPDATABLE.has(key) && isChange(key, value)),
   );
   if (current.AutoRemove && (change.RestartPolicy?.Name ?? 'no') !== 'no') {
-    throw new SwarmError(
-      'SWM_CONFLICT',
+    throw conflict(
       'Restart policy cannot be updated because AutoRemove is enabled for the container',
     );
   }
@@ -74,14 +73,11 @@ function replacedCpuLimit(current: HostConfig, change: HostConfig): HostConfig {
   const { CpuPeriod = 0, CpuQuota = 0, NanoCpus = 0 } = change;
   const name = CpuPeriod > 0 ? 'CPU Period' : CpuQuota > 0 ? 'CPU Quota' : undefined;
   if (name && NanoCpus > 0) {
-    const message = `Conflicting options: Nano CPUs and ${name} cannot both be set`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(`Conflicting options: Nano CPUs and ${name} cannot both be set`);
   }
   if (NanoCpus > 0) return { CpuPeriod: 0, CpuQuota: 0 };
   if (CpuQuota < 0 && NanoCpus === 0) return { NanoCpus: 0 };
   if (!name || !current.NanoCpus) return {};
   const message = `Conflicting options: ${name} cannot be updated as NanoCPUs has already been set`;
-  throw new SwarmError('SWM_CONFLICT', message, {
-    hint: 'Use --cpus, or first remove that limit with --cpu-quota -1.',
-  });
+  throw conflict(message, 'Use --cpus, or first remove that limit with --cpu-quota -1.');
 }

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { ContainerEntry } from '../state/container.ts';
@@ -20,8 +20,7 @@ export async function attach(
 ): Promise<Duplex> {
   const { config, state } = entry.record;
   if (state.status === 'paused') {
-    const message = `container ${entry.id} is paused, unpause the container before attach`;
-    throw new SwarmError('SWM_CONFLICT', message);
+    throw conflict(`container ${entry.id} is paused, unpause the container before attach`);
   }
   const { stdout, stderr } = options;
   const history =

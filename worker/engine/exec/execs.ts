@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { conflict, invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { newHexId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
@@ -91,7 +91,7 @@ export class Execs {
     checkExecLimits(config);
     mustRun(entry);
     if (!config.Cmd || config.Cmd.length === 0) {
-      throw new SwarmError('SWM_INVALID_ARGUMENT', 'No exec command specified');
+      throw invalid('No exec command specified');
     }
     const detachKeys = parseDetachKeys(config.DetachKeys);
     const user = config.User ? await this.#user(entry, config.User) : undefined;
@@ -115,7 +115,7 @@ export class Execs {
         exec.state === 'running'
           ? `Exec ${id} is already running`
           : `Error: Exec command ${id} has already run`;
-      throw new SwarmError('SWM_CONFLICT', message);
+      throw conflict(message);
     }
     mustRun(entry);
     checkConsoleSize('ConsoleSize', options.consoleSize);
@@ -137,7 +137,7 @@ export class Execs {
     checkTerminalSize('w', width);
     await exec.launched.catch(() => {});
     if (exec.state !== 'running') {
-      throw new SwarmError('SWM_CONFLICT', `Exec ${id} is not running`);
+      throw conflict(`Exec ${id} is not running`);
     }
     await this.#parts.runtime.tasks.resize(exec.containerId, id, { width, height });
   }
@@ -369,13 +369,10 @@ export class Execs {
 function mustRun(entry: ContainerEntry): Run {
   const { id, state } = entry.record;
   if (state.status === 'paused') {
-    throw new SwarmError(
-      'SWM_CONFLICT',
-      `Container ${id} is paused, unpause the container before exec`,
-    );
+    throw conflict(`Container ${id} is paused, unpause the container before exec`);
   }
   if (state.status === 'running' && entry.run) return entry.run;
-  throw new SwarmError('SWM_CONFLICT', `container ${id} is not running`);
+  throw conflict(`container ${id} is not running`);
 }
 
 /** The process has ended, so its result is late because of containerd or the shim. */

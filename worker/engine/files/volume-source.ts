@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, relative } from 'node:path';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
 import { bindMount } from '../../runtime/rootfs.ts';
 import { HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
@@ -32,10 +32,9 @@ export function holdSource({ base, isSubpath, path }: Source): HeldFile {
     return isSubpath ? root.beneath(subpath) : root.follow(subpath);
   } catch (error) {
     if (errorCode(error) !== 'EXDEV') throw error;
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
+    throw invalid(
       `path concatenation escapes the base directory, base: ${base}, subpath: ${subpath}`,
-      { hint: 'A symlink in a subpath must be relative and stay inside the volume or image.' },
+      'A symlink in a subpath must be relative and stay inside the volume or image.',
     );
   } finally {
     root.close();

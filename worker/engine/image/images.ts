@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import { familiarName, familiarReference } from '../../../common/docker/images/reference.ts';
 import {
   type UploadUsage,
@@ -350,16 +350,14 @@ export class Images implements ImagesApi {
     options: { force: boolean },
   ): Promise<Removed[]> {
     if (isAmbiguous(image.names) && !options.force) {
-      throw new SwarmError(
-        'SWM_CONFLICT',
+      throw conflict(
         `conflict: unable to delete ${short(image.id)} (must be forced) - image is referenced in multiple repositories`,
       );
     }
     if (!options.force) this.#checkUnused(image, reference, 'delete');
     const running = this.#users(image).find(({ state }) => state.status === 'running');
     if (running) {
-      throw new SwarmError(
-        'SWM_CONFLICT',
+      throw conflict(
         `conflict: unable to delete ${short(image.id)} (cannot be forced) - image is being used by running container ${running.id.slice(0, 12)}`,
       );
     }
@@ -395,7 +393,7 @@ export class Images implements ImagesApi {
       verb === 'untag'
         ? `conflict: unable to remove repository reference "${reference}" (must force) - container ${id} is using its referenced image ${short(image.id)}`
         : `conflict: unable to delete ${short(image.id)} (${running ? 'cannot be forced' : 'must be forced'}) - image is being used by ${running ? 'running' : 'stopped'} container ${id}`;
-    throw new SwarmError('SWM_CONFLICT', message);
+    throw conflict(message);
   }
 
   #users(image: StoredImage): ContainerRecord[] {

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { imageKey } from '../../../common/docker/images/keys.ts';
 import { canonicalName } from '../../../common/docker/images/reference.ts';
 import { isDigest, isIdAsName, parseReference } from '../../runtime/image/store/reference.ts';
@@ -8,11 +8,10 @@ import { type ImageName, repositoryOf } from '../../runtime/image/store/store.ts
 export function nameFor(repo: string, tag: string | undefined): string {
   const reference = parseReference(tag ? `${repo}:${tag}` : repo);
   if (isIdAsName(reference)) {
-    const message = 'refusing to create an ambiguous tag using digest algorithm as name';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid('refusing to create an ambiguous tag using digest algorithm as name');
   }
   if (!reference.digest) return canonicalName(reference);
-  throw new SwarmError('SWM_INVALID_ARGUMENT', 'refusing to create a tag with a digest reference');
+  throw invalid('refusing to create a tag with a digest reference');
 }
 
 /**

@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { endsWithin } from '../../../common/async/deadline.ts';
-import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, invalid } from '../../../common/base/errors.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { type LogAttributes, SHORT_ID } from '../../../common/docker/logs/attributes.ts';
 import type { CollectorSettings } from '../../../common/docker/logs/collector-options.ts';
@@ -115,8 +115,7 @@ export class ContainerLogs {
   ): AsyncGenerator<LogLine> {
     const settings = logSettings(record.hostConfig);
     if (settings) return readLog(this.#pathsOf(record.id, settings), writer, options);
-    const message = 'configured logging driver does not support reading';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid('configured logging driver does not support reading');
   }
 
   /** After adoption: delivers the backlog of stopped containers, and deletes orphaned spools. */

@@ -4,7 +4,7 @@ import { hostname as systemHostname } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { UndoStack } from '../../../common/async/undo.ts';
-import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { invalid, isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
 import { newHexId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
@@ -334,21 +334,16 @@ function linksOn(
   if (!Links?.length) return {};
   if (local?.name === 'bridge') {
     const message = 'links on the default bridge can only be set when the container is created';
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, {
-      hint: 'On user-defined networks, containers resolve each other by name.',
-    });
+    throw invalid(message, 'On user-defined networks, containers resolve each other by name.');
   }
   const links = Links.map(parseLink).map(({ alias, container }) => [alias, container]);
   return { links: Object.fromEntries(links) };
 }
 
 function noMacAddress(network: string, address: string): SwarmError {
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  return invalid(
     `cannot use MAC address ${address} on network ${network}: custom MAC addresses are supported only on node-local networks`,
-    {
-      hint: 'On swarm-scoped networks the MAC address is derived from the IP address, which you can set with --ip.',
-    },
+    'On swarm-scoped networks the MAC address is derived from the IP address, which you can set with --ip.',
   );
 }
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { forbidden, invalid, type SwarmError } from '../../../common/base/errors.ts';
 import { checkAlias } from '../../../common/docker/containers/names.ts';
 import {
   isPortProtocol,
@@ -52,17 +52,14 @@ export function findNetwork(
 export function checkAcceptsContainers(network: LocalNetwork | undefined): void {
   if (!network?.configOnly) return;
   const message = 'cannot create endpoint on configuration-only network';
-  throw new SwarmError('SWM_PERMISSION_DENIED', message, {
-    hint: `Create a network from it: --config-from ${network.name}.`,
-  });
+  throw forbidden(message, `Create a network from it: --config-from ${network.name}.`);
 }
 
 /** Network options are valid only on the namespace's owner. Throws SWM_INVALID_ARGUMENT. */
 export function checkNetworkMode(config: ContainerConfig, host: HostConfig): void {
   const mode = sandboxMode(host);
   if (mode !== 'container' && host.Links?.length) {
-    const message = `conflicting options: links and the network mode ${host.NetworkMode}`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(`conflicting options: links and the network mode ${host.NetworkMode}`);
   }
   if (mode !== 'joined') return;
   const settings = {
@@ -83,7 +80,7 @@ export function checkNetworkMode(config: ContainerConfig, host: HostConfig): voi
 function joinedAlready(option: string): SwarmError {
   const message = `conflicting options: ${option} and the network of another container`;
   const hint = 'Set the option on the container that owns the network namespace.';
-  return new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+  return invalid(message, hint);
 }
 
 function isGiven(value: unknown): boolean {
@@ -156,27 +153,25 @@ export function checkEndpoint(settings: EndpointSettings): void {
   checkLimit(ENGINE_LIMITS.linkLocalIps, 'LinkLocalIPs', IPAMConfig?.LinkLocalIPs?.length ?? 0);
   for (const address of IPAMConfig?.LinkLocalIPs ?? []) {
     if (linkLocalCidr(address)) continue;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid link local IP address: ${address}`, {
-      hint: 'Use an address in 169.254.0.0/16 or fe80::/10, without a prefix length.',
-    });
+    throw invalid(
+      `invalid link local IP address: ${address}`,
+      'Use an address in 169.254.0.0/16 or fe80::/10, without a prefix length.',
+    );
   }
   for (const alias of Aliases ?? []) checkAlias(alias);
   for (const link of Links ?? []) parseLink(link);
   if (MacAddress && !MAC_ADDRESS.test(MacAddress)) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid MAC address: "${MacAddress}"`);
+    throw invalid(`invalid MAC address: "${MacAddress}"`);
   }
   if (MacAddress && /^(.[13579bdf]|[0:-]+$)/i.test(MacAddress)) {
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
+    throw invalid(
       `invalid MAC address: ${MacAddress} cannot be assigned to an interface`,
-      {
-        hint: 'Use a non-zero unicast address (even first octet), such as 02:….',
-      },
+      'Use a non-zero unicast address (even first octet), such as 02:….',
     );
   }
   for (const address of [IPAMConfig?.IPv4Address, IPAMConfig?.IPv6Address]) {
     if (!address || isIP(address)) continue;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid IP address: "${address}"`);
+    throw invalid(`invalid IP address: "${address}"`);
   }
 }
 
@@ -241,12 +236,9 @@ export function checkIpv6Ports(
   const bridges = networks.filter(({ driver, internal }) => driver === 'bridge' && !internal);
   const [first] = bridges;
   if (!port || !first || bridges.some(({ subnets }) => subnets.some(({ ipv6 }) => ipv6))) return;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  throw invalid(
     `cannot publish port ${port.containerPort} on ${port.hostIp}: network ${first.name} has no IPv6`,
-    {
-      hint: 'Use an overlay network or a bridge created with --ipv6, or publish on an IPv4 address.',
-    },
+    'Use an overlay network or a bridge created with --ipv6, or publish on an IPv4 address.',
   );
 }
 
@@ -254,14 +246,14 @@ function parsePort(spec: string): { port: number; protocol: PortBinding['protoco
   const [number, protocol] = splitPortKey(spec);
   const port = Number(number);
   if (!isPortProtocol(protocol) || !isPort(port)) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${spec}"`);
+    throw invalid(`invalid port specification: "${spec}"`);
   }
   return { port, protocol };
 }
 
 function parseHostPort(text: string): Pick<PortBinding, 'hostPort' | 'hostPortEnd'> {
   const range = parsePortRange(text || '0');
-  if (!range) throw new SwarmError('SWM_INVALID_ARGUMENT', `invalid port specification: "${text}"`);
+  if (!range) throw invalid(`invalid port specification: "${text}"`);
   const { first: hostPort, last: hostPortEnd } = range;
   return hostPort === hostPortEnd ? { hostPort } : { hostPort, hostPortEnd };
 }

@@ -1,5 +1,5 @@
 import { candidatesHint } from '../../../common/base/candidates.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict, SwarmError } from '../../../common/base/errors.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import type { EngineDatabase } from '../record/database.ts';
 import { type ContainerRecord, volumesOf } from '../record/record.ts';
@@ -80,8 +80,7 @@ export class ContainerTable {
   reserve(name: string, id: string): void {
     const holder = this.#idByName.get(name);
     if (holder !== undefined) {
-      throw new SwarmError(
-        'SWM_CONFLICT',
+      throw conflict(
         `Conflict. The container name "/${name}" is already in use by container "${holder}". ` +
           'You have to remove (or rename) that container to be able to reuse that name.',
       );

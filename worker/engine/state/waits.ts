@@ -1,5 +1,5 @@
 import { onAbort } from '../../../common/async/abort.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict, type SwarmError } from '../../../common/base/errors.ts';
 
 /** A container's pending operations of one kind, which can be cancelled together. */
 export class Waits {
@@ -32,6 +32,5 @@ export class Waits {
 }
 
 function cancelledMount(container: string, cause: 'stopped' | 'removed'): SwarmError {
-  const message = `container ${container} was ${cause} while waiting for a mounted filesystem`;
-  return new SwarmError('SWM_CONFLICT', message);
+  return conflict(`container ${container} was ${cause} while waiting for a mounted filesystem`);
 }

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onAbort } from '../../../../common/async/abort.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, invalid, type SwarmError } from '../../../../common/base/errors.ts';
 import { errorCode } from '../../../../common/base/system-errors.ts';
 import { atNormalPriority } from '../../../../common/system/process/priority.ts';
 import { kill } from '../../../runtime/system/processes.ts';
@@ -97,7 +97,7 @@ function failure(problem: string): SwarmError {
   const [, code] = /exit status (\d+)$/.exec(said) ?? [];
   const reason = /exec format error/i.test(problem) ? `${said}. ${WRONG_PLATFORM}` : said;
   if (code !== undefined) return new FailedStep(reason, Number(code));
-  return new SwarmError('SWM_INVALID_ARGUMENT', reason);
+  return invalid(reason);
 }
 
 /** Its last line that is an error; else the last of all. */
@@ -108,11 +108,8 @@ function reasonIn(problem: string): string {
 }
 
 function notInstalled(program: string): SwarmError {
-  return new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  return failedPrecondition(
     `building images requires ${program}, which is not installed on this node`,
-    {
-      hint: 'Install it: apt-get install buildah. Or build elsewhere, and push or load the image.',
-    },
+    'Install it: apt-get install buildah. Or build elsewhere, and push or load the image.',
   );
 }

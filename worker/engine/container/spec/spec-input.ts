@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, invalid } from '../../../../common/base/errors.ts';
 import { bindMount, tmpfsMount } from '../../../runtime/oci/mounts.ts';
 import { type HostFeatures, INIT_PATH, type SpecInput } from '../../../runtime/oci/spec.ts';
 import type { OciMount } from '../../../runtime/oci/types.ts';
@@ -85,15 +85,13 @@ function mountOf(point: CheckedMountPoint): OciMount {
 
 async function mustExist(path: string, what: string): Promise<void> {
   if (await exists(path)) return;
-  const message = `error while creating mount source path: ${what} ${path} does not exist`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+  throw invalid(`error while creating mount source path: ${what} ${path} does not exist`);
 }
 
 export async function findInit(): Promise<string> {
   for (const path of INIT_PROGRAMS) if (await exists(path)) return path;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     'the container requires an init process, but neither docker-init nor tini-static is installed on this node',
-    { hint: 'Install it: apt-get install tini. Or run the container without --init.' },
+    'Install it: apt-get install tini. Or run the container without --init.',
   );
 }
