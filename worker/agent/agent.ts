@@ -8,9 +8,8 @@ import type { AgentComponents, AgentInit } from './components.ts';
 import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant, renewGrants } from './grants.ts';
 import { LogPublisher } from './logs/log-publisher.ts';
-import { claimedVolumes } from './reports/claimed-volumes.ts';
 import { HostCondition } from './reports/host-condition.ts';
-import { neededImages } from './reports/needed-images.ts';
+import { claimedVolumes, neededImages } from './reports/queries.ts';
 import { Reporter } from './reports/reporter.ts';
 import { VolumeReporter } from './reports/volume-reporter.ts';
 import { AssignedRoutes } from './routes.ts';
@@ -195,7 +194,7 @@ export class Agent implements AgentApi {
   }
 
   claimedVolumes(): Promise<string[]> {
-    return claimedVolumes(this.#components.clock, this.#sessions.connection);
+    return claimedVolumes({ clock: this.#components.clock, connection: this.#sessions.connection });
   }
 
   flushVolumes(): Promise<void> {

@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../../common/async/abort.ts';
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
+import { Listeners } from '../../../common/async/listeners.ts';
 import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
 import { decodeRegistryAuth } from '../../../common/docker/images/registry-auth.ts';
@@ -21,7 +22,7 @@ type Listener = (pullState: PullState) => void;
 
 interface Pull {
   readonly done: Promise<string>;
-  readonly listeners: Set<Listener>;
+  readonly listeners: Listeners<[PullState]>;
 }
 
 /** An answer of the registry counts this long, so that the replicas of a service ask once. */
@@ -52,21 +53,18 @@ export class ImagePuller {
     const key = `${reference} ${registryAuth}`;
     const pull =
       this.#pulls.get(key) ?? this.#begin(key, reference, decodeRegistryAuth(registryAuth));
-    pull.listeners.add(onPullState);
+    const unsubscribe = pull.listeners.add(onPullState);
     try {
       return await unlessAborted(pull.done, signal);
     } finally {
-      pull.listeners.delete(onPullState);
+      unsubscribe();
     }
   }
 
   /** Not bound to the signal of one task: others may be waiting for the same image. */
   #begin(key: string, reference: string, auth: RegistryAuth | undefined): Pull {
-    const listeners = new Set<Listener>();
-    const notify: Listener = (pullState) => {
-      for (const listener of listeners) listener(pullState);
-    };
-    const done = this.#ensure(reference, auth, notify)
+    const listeners = new Listeners<[PullState]>();
+    const done = this.#ensure(reference, auth, (pullState) => listeners.emit(pullState))
       .catch(pullFailed)
       .finally(() => this.#pulls.delete(key));
     const pull = { done, listeners };

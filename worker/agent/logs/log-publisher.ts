@@ -1,26 +1,17 @@
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
-import type { Logger } from '../../../common/log/logger.ts';
 import type { PublishLogsMessage, SubscriptionMessage } from '../../../proto/gen/swarm/logs.ts';
-import type { EngineApi } from '../../engine/types.ts';
 import type { ManagerConnection } from '../session/connection.ts';
-import { TaskLogs, type TaskSource } from './task-logs.ts';
-
-export interface LogPublisherComponents {
-  readonly engine: EngineApi;
-  readonly tasks: TaskSource;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
+import { TaskLogs, type TaskLogsComponents } from './task-logs.ts';
 
 const RETRY_MS = 1_000;
 
 /** Sends the logs of this node's tasks to those who subscribe to them, over the session's connection. */
 export class LogPublisher {
-  readonly #components: LogPublisherComponents;
+  readonly #components: TaskLogsComponents;
   readonly #nodeId: string;
 
-  constructor(components: LogPublisherComponents, init: { nodeId: string }) {
+  constructor(components: TaskLogsComponents, init: { nodeId: string }) {
     this.#components = components;
     this.#nodeId = init.nodeId;
   }
@@ -82,11 +73,7 @@ export class LogPublisher {
     signal: AbortSignal,
   ): AsyncGenerator<PublishLogsMessage> {
     const subscriptionId = subscription.id;
-    const { engine, tasks, clock, logger } = this.#components;
-    const logs = new TaskLogs(
-      { engine, tasks, clock, logger },
-      { nodeId: this.#nodeId, subscription },
-    );
+    const logs = new TaskLogs(this.#components, { nodeId: this.#nodeId, subscription });
     // The manager learns at once which subscription this is, also when there is nothing to send.
     const empty = { subscriptionId, messages: [], close: false };
     yield { ...empty, searches: true };

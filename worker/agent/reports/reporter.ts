@@ -55,11 +55,6 @@ export class Reporter {
     }
   }
 
-  /** The task is gone. */
-  drop(taskId: string): void {
-    this.#pending.delete(taskId);
-  }
-
   /** Resolves when the leader has every status. */
   async flush(signal: AbortSignal): Promise<void> {
     while (this.#pending.size > 0) await this.#sent.wait(signal);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { imageKey } from '../../../common/docker/images/keys.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
@@ -8,21 +8,18 @@ import type { ManagerConnection } from '../session/connection.ts';
 
 const TIMEOUT_MS = 5_000;
 
-export interface NeededImagesComponents {
+interface QueryComponents {
   readonly clock: Clock;
   readonly connection: ManagerConnection | undefined;
-  readonly liveTasks: () => readonly Task[];
 }
 
 /** See `AgentApi.neededImages`. */
 export async function neededImages(
-  { clock, connection, liveTasks }: NeededImagesComponents,
+  { liveTasks, ...components }: QueryComponents & { liveTasks: () => readonly Task[] },
   keys: readonly string[],
   isLocalOnly: boolean,
 ): Promise<string[]> {
-  const late = () => new SwarmError('SWM_UNAVAILABLE', 'no manager is reachable');
-  if (!connection) throw late();
-  const response = await within(clock, { ms: TIMEOUT_MS, late }, (signal) =>
+  const response = await ask(components, (connection, signal) =>
     connection.neededImages({ keys: [...keys], isLocalOnly }, signal),
   );
   // A task can be older than both specs of its service.
@@ -31,4 +28,25 @@ export async function neededImages(
   );
   const needed = new Set([...response.keys, ...assigned]);
   return keys.filter((key) => needed.has(key));
+}
+
+/** See `AgentApi.claimedVolumes`. */
+export async function claimedVolumes(components: QueryComponents): Promise<string[]> {
+  try {
+    const { names } = await ask(components, (manager, signal) => manager.claimedVolumes(signal));
+    return [...names];
+  } catch (error) {
+    // An older leader has no claims.
+    if (isSwarmError(error, 'SWM_NOT_IMPLEMENTED')) return [];
+    throw error;
+  }
+}
+
+function ask<T>(
+  { clock, connection }: QueryComponents,
+  call: (connection: ManagerConnection, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const late = () => new SwarmError('SWM_UNAVAILABLE', 'no manager is reachable');
+  if (!connection) throw late();
+  return within(clock, { ms: TIMEOUT_MS, late }, (signal) => call(connection, signal));
 }
