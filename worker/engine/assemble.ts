@@ -13,7 +13,6 @@ import { Archives } from './archive/archives.ts';
 import { Builder } from './build/builder.ts';
 import { StepNetworks } from './build/step-networks.ts';
 import { BuildKit } from './buildkit/buildkit.ts';
-import type { AdoptionComponents } from './container/adoption.ts';
 import { PlatformChecks } from './container/checks/platform.ts';
 import { Creator } from './container/creator.ts';
 import { ExitHandler } from './container/exit-handler.ts';
@@ -168,7 +167,6 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { containersDir, ioDir },
   );
   exits.after = lifecycle;
-  const adoption: AdoptionComponents = { ...base, starter, exits, health, volumes };
   const imageUsage = new ImageUsage(components);
   const images = new Images({ ...base, pauses, imageUsage }, { dir: stateDir });
   const networks = new StepNetworks({ ...base, sandboxes });
@@ -185,19 +183,9 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { dir: containersDir, cpus, labels },
   );
   return {
+    ...base,
     dirs: { state: stateDir, run: runDir, containers: containersDir, io: ioDir },
     labels,
-    clock: components.clock,
-    logger: components.logger,
-    runtime,
-    database,
-    reserve,
-    fsHelper,
-    events,
-    logs,
-    keptLogs,
-    taskLogs,
-    table,
     volumes,
     staging,
     snapshots,
@@ -206,7 +194,6 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     standbys,
     volumeTransfers: new VolumeTransfers({ ...base, volumes, staging, seeds: standbys }),
     files,
-    apiSockets,
     attachments,
     sandboxes,
     starter,
@@ -215,7 +202,6 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     exits,
     lifecycle,
     pauses,
-    adoption,
     images,
     imageUsage,
     builder,

@@ -101,7 +101,7 @@ export class Engine implements EngineApi {
   async start(): Promise<void> {
     // Each time: they may have been there before, for everybody. Root's group may pass through to what
     // is opened to it, and everybody to the socket, whose mode says who may use it.
-    const { dirs, labels, adoption, exits } = this.#parts;
+    const { dirs, labels, exits } = this.#parts;
     await makePrivateDirectory(dirs.state, 0o710);
     await makePrivateDirectory(dirs.run, 0o711);
     await this.snapshots.thawLeftovers();
@@ -122,7 +122,7 @@ export class Engine implements EngineApi {
     await this.restic.start();
     await this.#parts.staging.start();
     await this.standbys.load();
-    const toStart = await adopt(adoption, {
+    const toStart = await adopt(this.#parts, {
       containersDir: dirs.containers,
       ioDir: dirs.io,
       labels,
@@ -133,7 +133,7 @@ export class Engine implements EngineApi {
     await this.#parts.logs.resume(this.#parts.table.recordOf);
     void this.runtime.watch({
       outOfMemory: (id) => this.#outOfMemory(id),
-      returned: () => removeFailedStarts(adoption),
+      returned: () => removeFailedStarts(this.#parts),
     });
     for (const entry of toStart) exits.startLater(entry);
   }

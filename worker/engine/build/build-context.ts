@@ -1,12 +1,12 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
-import { errorCode } from '../../../common/base/system-errors.ts';
+import { ignoringErrors } from '../../../common/base/system-errors.ts';
 import { Dockerignore } from '../../../common/docker/dockerfile/dockerignore.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
 import { decodeText, LINE_COMMENTS } from '../../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
-import { unlessMissing } from '../../runtime/system/held-file.ts';
+import { unlessMissing, using } from '../../runtime/system/held-file.ts';
 import { RootedFs } from '../../runtime/system/rooted-fs.ts';
 import { writeTree } from '../files/write-archive.ts';
 
@@ -42,16 +42,8 @@ export async function unpackContext(
 }
 
 function isFile(root: RootedFs, path: string): boolean {
-  let file: ReturnType<RootedFs['follow']> | undefined;
-  try {
-    file = unlessMissing(() => root.follow(path));
-    return file?.stats().isFile() ?? false;
-  } catch (error) {
-    if (errorCode(error) === 'ENAMETOOLONG') return false;
-    throw error;
-  } finally {
-    file?.close();
-  }
+  const file = ignoringErrors(['ENAMETOOLONG'], () => unlessMissing(() => root.follow(path)));
+  return file ? using(file, () => file.stats().isFile()) : false;
 }
 
 /** Clients send these files even if `.dockerignore` lists them; the steps must not see them then. */

@@ -15,12 +15,12 @@ import type { Volumes } from '../volume/volumes.ts';
 import { type ExitHandler, KILLED_EXIT_CODE } from './exit-handler.ts';
 import type { HealthChecks } from './health/health.ts';
 import { shouldStartAtBoot } from './restart-policy.ts';
-import type { Starter } from './starter.ts';
+import type { Starter, StarterInit } from './starter.ts';
 
 /** The exit code that Docker reports for a process lost in a host shutdown. */
 const LOST_EXIT_CODE = 255;
 
-export interface AdoptionComponents {
+interface AdoptionComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly runtime: Runtime;
@@ -33,12 +33,7 @@ export interface AdoptionComponents {
   readonly volumes: Volumes;
 }
 
-export interface AdoptionInit {
-  readonly containersDir: string;
-  readonly ioDir: string;
-  /** The labels that identify this engine's containers. */
-  readonly labels: Readonly<Record<string, string>>;
-}
+type AdoptionInit = Omit<StarterInit, 'cgroupParent'>;
 
 /**
  * Adopts the containers of a previous daemon run: reconnects to running ones, records the exit

@@ -1,32 +1,24 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../../common/async/clock.ts';
 import { conflict, errorMessage, SwarmError } from '../../../common/base/errors.ts';
-import type { Logger } from '../../../common/log/logger.ts';
 import { withoutHiddenValues } from '../../../common/workloads/hidden-values.ts';
 import type { NetDriverApi } from '../../../netdriver/index.ts';
 import { callMessage } from '../../runtime/containerd/errors.ts';
-import type { Runtime } from '../../runtime/runtime.ts';
 import { signalMember } from '../../runtime/system/cgroup.ts';
 import { requestedSignalNumber, signalNumber } from '../../runtime/system/signals.ts';
-import type { DiskReserve } from '../disk-reserve.ts';
-import type { EventBus } from '../events.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { TaskLogs } from '../logs/task-logs.ts';
-import type { Sandboxes } from '../network/sandboxes.ts';
 import type { ContainerEntry } from '../state/container.ts';
 import { startFailureCode } from '../state/exit-code.ts';
-import type { ContainerTable } from '../state/table.ts';
 import { asPopulated, type WriteGate } from '../state/write-gate.ts';
 import type { RemoveOptions } from '../types.ts';
 import { removeImageMounts } from '../volume/image-mounts.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
-import type { Volumes } from '../volume/volumes.ts';
-import type { ExitHandler } from './exit-handler.ts';
-import { type HealthChecks, servesTraffic } from './health/health.ts';
+import type { ExitHandler, ExitHandlerComponents } from './exit-handler.ts';
+import { servesTraffic } from './health/health.ts';
 import type { Pauses } from './pauses.ts';
 import { isWaiting } from './restart-policy.ts';
-import type { Started, Starter } from './starter.ts';
+import type { Started, StarterInit } from './starter.ts';
 import { gracePeriodMs, stopSignalOf } from './stop-settings.ts';
 
 /** The exit code of a failed start that the program did not cause. */
@@ -37,30 +29,17 @@ const KILL_TIMEOUT_MS = 10_000;
 /** A server that exits so soon after its stop signal has not finished its long requests. */
 const ABRUPT_EXIT_MS = 1_000;
 
-export interface LifecycleComponents {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly runtime: Runtime;
+export interface LifecycleComponents extends ExitHandlerComponents {
   readonly netdriver: NetDriverApi;
-  readonly table: ContainerTable;
   readonly logs: ContainerLogs;
   readonly taskLogs: TaskLogs;
-  readonly starter: Starter;
-  readonly sandboxes: Sandboxes;
   readonly exits: ExitHandler;
-  readonly health: HealthChecks;
   readonly pauses: Pauses;
-  readonly volumes: Volumes;
   readonly files: InjectedFiles;
-  readonly events: EventBus;
   readonly writeGate: WriteGate;
-  readonly reserve: DiskReserve;
 }
 
-export interface LifecycleInit {
-  readonly containersDir: string;
-  readonly ioDir: string;
-}
+type LifecycleInit = Pick<StarterInit, 'containersDir' | 'ioDir'>;
 
 export interface StopOptions {
   readonly timeout?: number; // seconds

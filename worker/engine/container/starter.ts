@@ -8,7 +8,6 @@ import type { SandboxInfo } from '../../../netdriver/index.ts';
 import { callMessage, isInterrupted } from '../../runtime/containerd/errors.ts';
 import type { LogFile } from '../../runtime/io/log-file.ts';
 import { ProcessIo } from '../../runtime/io/process-io.ts';
-import type { CdiRegistry } from '../../runtime/oci/cdi/registry.ts';
 import {
   cgroupDirectory,
   cgroupParent,
@@ -21,7 +20,6 @@ import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { oomKills } from '../../runtime/system/cgroup-stats.ts';
 import { readOrEmpty } from '../../runtime/system/optional-files.ts';
-import type { FsHelper } from '../files/helper/fs-helper.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { linkVariables } from '../record/links.ts';
@@ -31,9 +29,8 @@ import type { ContainerEntry } from '../state/container.ts';
 import type { ContainerTable } from '../state/table.ts';
 import { HeldSources } from '../volume/held-sources.ts';
 import { withImagesMounted } from '../volume/image-mounts.ts';
-import type { Volumes } from '../volume/volumes.ts';
 import type { PlatformChecks } from './checks/platform.ts';
-import { checkStart } from './checks/start.ts';
+import { checkStart, type StartCheckComponents } from './checks/start.ts';
 import { seedVolumes } from './seed-volumes.ts';
 import { Accounts } from './spec/accounts.ts';
 import type { ApiSockets } from './spec/api-sockets.ts';
@@ -45,20 +42,16 @@ import { mountFailed, networkFailed, withStartReason } from './start-reason.ts';
 /** In the container's run directory, which outlives the daemon but not the kernel log. */
 const POSITION_FILE = 'kernel-log-position';
 
-export interface StarterComponents {
+export interface StarterComponents extends StartCheckComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly logs: ContainerLogs;
-  readonly runtime: Runtime;
   readonly ociRuntimes: OciRuntimes;
   readonly platforms: PlatformChecks;
-  readonly cdi: CdiRegistry;
   readonly sandboxes: Sandboxes;
   readonly sharedMemory: SharedMemory;
   readonly apiSockets: ApiSockets;
   readonly table: ContainerTable;
-  readonly volumes: Volumes;
-  readonly fsHelper: FsHelper;
 }
 
 export interface StarterInit {
@@ -106,9 +99,16 @@ export class Starter {
     return cgroupsPath(hostConfig.CgroupParent || this.cgroupParent, id);
   }
 
-  hadOomKill(record: ContainerRecord): Promise<boolean> {
-    const runDir = join(this.#init.ioDir, record.id);
-    return hadOomKill(this.#parts.runtime, record, { cgroup: this.cgroupOf(record), runDir });
+  /** Whether the OOM killer ended a process of the container's last run. Call before its cleanup. */
+  async hadOomKill(record: ContainerRecord): Promise<boolean> {
+    const { runtime } = this.#parts;
+    const count = await oomKills(this.cgroupOf(record), runtime.features.cgroupVersion);
+    if (count !== undefined) return count > 0;
+    if (!runtime.features.systemd) return false;
+    // Earlier releases wrote no such file.
+    const position = await readOrEmpty(join(this.#init.ioDir, record.id, POSITION_FILE));
+    const since = position ? Number(position) : undefined;
+    return runtime.oomLog.hasKilled({ id: record.id, pid: record.state.pid, since });
   }
 
   /** Removes any leftover processes of a container, whichever component crashed before. */
@@ -272,19 +272,4 @@ function startError(error: unknown): unknown {
 async function markOomLog(runtime: Runtime, spec: OciSpec, runDir: string): Promise<void> {
   if (!usesSystemd(spec.linux.cgroupsPath)) return;
   await writeFile(join(runDir, POSITION_FILE), String(await runtime.oomLog.position()));
-}
-
-/** Whether the OOM killer ended a process of the container's last run. Call before its cleanup. */
-async function hadOomKill(
-  runtime: Runtime,
-  { id, state }: ContainerRecord,
-  { cgroup, runDir }: { readonly cgroup: string; readonly runDir: string },
-): Promise<boolean> {
-  const count = await oomKills(cgroup, runtime.features.cgroupVersion);
-  if (count !== undefined) return count > 0;
-  if (!runtime.features.systemd) return false;
-  // Earlier releases wrote no such file.
-  const position = await readOrEmpty(join(runDir, POSITION_FILE));
-  const since = position ? Number(position) : undefined;
-  return runtime.oomLog.hasKilled({ id, pid: state.pid, since });
 }

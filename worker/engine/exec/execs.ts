@@ -258,8 +258,7 @@ export class Execs {
       const failure = execError(error);
       await io.remove();
       exec.output.push('stdout', Buffer.from(`${failure.message}\r\n`));
-      this.#over(exec, startFailureCode(failure.message, CANNOT_EXEC));
-      this.#event(entry, exec, 'exec_die', { exitCode: String(exec.exitCode) });
+      this.#over(entry, exec, startFailureCode(failure.message, CANNOT_EXEC));
       throw failure;
     }
     io.handOver();
@@ -276,16 +275,16 @@ export class Execs {
     await runtime.tasks.delete(entry.id, exec.id).catch(() => {});
     await endsWithin(clock, DRAIN_TIMEOUT_MS, io.ended);
     await io.remove().catch(() => {});
-    this.#over(exec, exit?.exitCode ?? 137);
-    this.#event(entry, exec, 'exec_die', { exitCode: String(exec.exitCode) });
+    this.#over(entry, exec, exit?.exitCode ?? 137);
   }
 
-  #over(exec: Exec, exitCode: number): void {
+  #over(entry: ContainerEntry, exec: Exec, exitCode: number): void {
     exec.state = 'exited';
     exec.exitCode = exitCode;
     exec.stdin.close();
     exec.output.end();
     this.#parts.clock.setTimer(KEEP_MS, () => this.#execs.delete(exec.id));
+    this.#event(entry, exec, 'exec_die', { exitCode: String(exitCode) });
   }
 
   #process(run: Run, { config, user }: Exec): OciProcess {

@@ -32,18 +32,13 @@ export function bindSources(args: {
 function bind(root: RootedFs, { destination, source, ...options }: SourceBind): void {
   const from = unlessMissing(() => holdSource(source));
   if (!from) return;
-  try {
+  using(from, () => {
     const isDirectory = from.stats().isDirectory();
-    const place = root.ensure(destination, isDirectory ? 'directory' : 'file');
-    try {
+    using(root.ensure(destination, isDirectory ? 'directory' : 'file'), (place) => {
       if (place.stats().isDirectory() !== isDirectory) return;
       bindMount(from.path, place.path, () => root.follow(destination), options);
-    } finally {
-      place.close();
-    }
-  } finally {
-    from.close();
-  }
+    });
+  });
 }
 
 /** Makes the rootfs read-only, as in the running container. Its mounts may still be writable. */

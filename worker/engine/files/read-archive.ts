@@ -9,6 +9,7 @@ import {
 } from '../../../common/formats/tar/entry.ts';
 import { endMarker, packEntry } from '../../../common/formats/tar/writer.ts';
 import type { HeldFile } from '../../runtime/system/held-file.ts';
+import { using } from '../../runtime/system/held-file.ts';
 import type { RootedFs } from '../../runtime/system/rooted-fs.ts';
 import { describe, type OpenEntry, xattrsOf } from './tree/entry.ts';
 import { walkAsync } from './tree/walk.ts';
@@ -38,8 +39,7 @@ export interface PathStat {
 
 /** Stats a path in a container. A symlink is not followed, but its target is reported. */
 export function statPath(root: RootedFs, path: string): PathStat {
-  const file = root.hold(path);
-  try {
+  return using(root.hold(path), (file) => {
     const stats = file.stats();
     const target = stats.isSymbolicLink() ? `${file.linkTarget()}` : '';
     const clean = posix.normalize(`/${path}`);
@@ -50,9 +50,7 @@ export function statPath(root: RootedFs, path: string): PathStat {
       mtime: stats.mtime.toISOString(),
       linkTarget: target && posix.resolve(posix.dirname(clean), target),
     };
-  } finally {
-    file.close();
-  }
+  });
 }
 
 /** A recursive tar of `path`, with entry names as `docker cp` expects. */

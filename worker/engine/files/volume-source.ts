@@ -3,7 +3,7 @@ import { basename, dirname, relative } from 'node:path';
 import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
 import { bindMount } from '../../runtime/rootfs.ts';
-import { HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
+import { HeldFile, unlessMissing, using } from '../../runtime/system/held-file.ts';
 import { mountFlags } from '../../runtime/system/libc.ts';
 import type { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
 import { RootedFs } from '../../runtime/system/rooted-fs.ts';
@@ -90,12 +90,9 @@ export async function fillSource(args: { source: Source; from: string }): Promis
 
 /** Creates `target` and bind-mounts the source there. */
 export function pinSource({ source, target }: { source: Source; target: string }): void {
-  const file = holdSource(source);
-  try {
+  using(holdSource(source), (file) => {
     if (file.stats().isDirectory()) mkdirSync(target);
     else writeFileSync(target, '');
     bindMount(file.path, target, () => HeldFile.at(target));
-  } finally {
-    file.close();
-  }
+  });
 }

@@ -26,6 +26,7 @@ export interface ImageCollectorComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly runtime: Runtime;
+  /** Existing containers keep their images from being removed. */
   readonly table: ContainerTable;
   readonly events: EventBus;
   readonly reserve: DiskReserve;

@@ -4,7 +4,6 @@ import {
   type UploadUsage,
   uploadRepository,
 } from '../../../common/docker/images/uploaded-images.ts';
-import type { Logger } from '../../../common/log/logger.ts';
 import { withLease } from '../../runtime/containerd/lease.ts';
 import { importRootfs } from '../../runtime/image/archive/import.ts';
 import { loadArchive } from '../../runtime/image/archive/load.ts';
@@ -19,11 +18,7 @@ import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/sto
 import { ownerOf } from '../../runtime/image/store/types.ts';
 import { chainIds } from '../../runtime/image/store/unpack.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { DiskReserve } from '../disk-reserve.ts';
-import type { EventBus } from '../events.ts';
-import type { KeptLogs } from '../logs/kept/kept-logs.ts';
 import { type ContainerRecord, imagesOf } from '../record/record.ts';
-import type { ContainerTable } from '../state/table.ts';
 import type {
   CommitOptions,
   ImageDetail,
@@ -31,23 +26,15 @@ import type {
   ImagesApi,
   RegistryAuth,
 } from '../types.ts';
-import { ImageCollector } from './collector.ts';
+import { ImageCollector, type ImageCollectorComponents } from './collector.ts';
 import { type CommitComponents, commitContainer } from './commit.ts';
 import { LayerSizes } from './layer-sizes.ts';
 import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave, spareTags } from './names.ts';
 import { Uploads } from './uploads.ts';
-import type { ImageUsage } from './usage.ts';
 import { digestOf, imageDetail, imageSummary } from './view.ts';
 
-export interface ImagesComponents extends CommitComponents {
-  readonly events: EventBus;
-  /** Existing containers keep their images from being removed. */
-  readonly table: ContainerTable;
-  readonly imageUsage: ImageUsage;
-  readonly reserve: DiskReserve;
-  readonly keptLogs: KeptLogs;
-  readonly logger: Logger;
-}
+export type ImagesComponents = CommitComponents &
+  Omit<ImageCollectorComponents, 'prune' | 'uploads'>;
 
 type Removed = { Untagged?: string; Deleted?: string };
 type PruneOptions = Parameters<ImagesApi['prune']>[0];

@@ -1,4 +1,5 @@
 import { SwarmError } from '../../../common/base/errors.ts';
+import { append } from '../../../common/base/group-by.ts';
 import { checkAlias } from '../../../common/docker/containers/names.ts';
 import { splitPortKey } from '../../../common/docker/containers/ports.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
@@ -103,9 +104,7 @@ export function linkNames(
   const names = new Map<string, string[]>();
   for (const { hostConfig, name } of containers) {
     for (const { alias, container } of linksOf(hostConfig)) {
-      const known = names.get(container) ?? [];
-      known.push(`/${name}/${alias}`);
-      names.set(container, known);
+      append(names, container, `/${name}/${alias}`);
     }
   }
   return names;

@@ -1,6 +1,7 @@
 import { waitFor } from '../../../common/async/abort.ts';
 import type { Timer } from '../../../common/async/clock.ts';
 import { deferred } from '../../../common/async/deferred.ts';
+import { Listeners } from '../../../common/async/listeners.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../common/base/errors.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
@@ -70,8 +71,8 @@ export class ContainerEntry {
   freshRootfs: readonly Mount[] | undefined;
   #launch: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
   #networks: { readonly record: ContainerRecord; readonly view: Container['networks'] } | undefined;
-  readonly #exitWaiters = new Set<(result: ExitResult) => void>();
-  readonly #removalWaiters = new Set<(result: ExitResult) => void>();
+  readonly #exitWaiters = new Listeners<[ExitResult]>();
+  readonly #removalWaiters = new Listeners<[ExitResult]>();
 
   constructor(record: ContainerRecord, { freshRootfs }: { freshRootfs?: readonly Mount[] } = {}) {
     this.record = record;
@@ -107,22 +108,22 @@ export class ContainerEntry {
   }
 
   nextExit(signal?: AbortSignal): Promise<ExitResult> {
-    return waitIn(this.#exitWaiters, signal);
+    return waitFor(signal, (resolve) => this.#exitWaiters.add(resolve));
   }
 
   removal(signal?: AbortSignal): Promise<ExitResult> {
-    return waitIn(this.#removalWaiters, signal);
+    return waitFor(signal, (resolve) => this.#removalWaiters.add(resolve));
   }
 
   notifyExit(): void {
-    notify(this.#exitWaiters, this.lastExit());
+    this.#exitWaiters.emit(this.lastExit());
   }
 
   /** Also wakes exit waiters, since no exit can follow. */
   notifyRemoval(): void {
     const { exitCode } = this.record.state;
-    notify(this.#exitWaiters, { exitCode });
-    notify(this.#removalWaiters, { exitCode });
+    this.#exitWaiters.emit({ exitCode });
+    this.#removalWaiters.emit({ exitCode });
   }
 
   /** Fails a start that is waiting for a swarm address, which releases the lock. */
@@ -173,21 +174,5 @@ export class ContainerEntry {
     // Without a sandbox, a name may come to mean another network.
     this.#networks = record.sandbox && { record, view };
     return view;
-  }
-}
-
-type Waiters = Set<(result: ExitResult) => void>;
-
-function waitIn(waiters: Waiters, signal?: AbortSignal): Promise<ExitResult> {
-  return waitFor(signal, (resolve) => {
-    waiters.add(resolve);
-    return () => waiters.delete(resolve);
-  });
-}
-
-function notify(waiters: Waiters, result: ExitResult): void {
-  for (const done of [...waiters]) {
-    waiters.delete(done);
-    done(result);
   }
 }

@@ -1,5 +1,5 @@
 import { rename, rmdir, unlink } from 'node:fs/promises';
-import { errorCode } from '../../../../common/base/system-errors.ts';
+import { errorCode, ignoringErrors } from '../../../../common/base/system-errors.ts';
 import type { FileName, HeldFile } from '../../../runtime/system/held-file.ts';
 
 /**
@@ -29,7 +29,7 @@ async function remove(
     if (errorCode(error) === 'ENOENT') return;
     if (errorCode(error) !== 'EISDIR') throw error;
   }
-  const child = holdUnlessDeep(dir, name);
+  const child = ignoringErrors(['ENAMETOOLONG'], () => dir.holdDirectory(name));
   if (!child) return bringUp(path);
   try {
     for (const one of await child.names()) await remove(child, one, bringUp);
@@ -37,13 +37,4 @@ async function remove(
     child.close();
   }
   await rmdir(path);
-}
-
-function holdUnlessDeep(dir: HeldFile, name: FileName): HeldFile | undefined {
-  try {
-    return dir.holdDirectory(name);
-  } catch (error) {
-    if (errorCode(error) === 'ENAMETOOLONG') return undefined;
-    throw error;
-  }
 }
