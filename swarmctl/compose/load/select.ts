@@ -3,7 +3,6 @@
 import { groupBy } from '../../../common/base/group-by.ts';
 import { ComposeError } from '../compose-error.ts';
 import type { Project, Service } from '../project.ts';
-import { joinedService } from '../sidecars.ts';
 import { RESOURCE_KINDS, referencesOf } from './normalize.ts';
 import { suggestion } from './tree.ts';
 
@@ -71,4 +70,9 @@ export function withoutUnusedResources(project: Project): Project {
     else delete result[kind];
   }
   return result;
+}
+
+/** The NAME of `network_mode: service:NAME`. */
+export function joinedService(service: Service | undefined): string | undefined {
+  return /^service:(.*)/s.exec(service?.network_mode ?? '')?.[1];
 }

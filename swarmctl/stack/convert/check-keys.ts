@@ -1,10 +1,11 @@
 import type { LoadedProject, Project } from '../../compose/project.ts';
+import { ROUTES_KEY } from '../../compose/routes.ts';
+import { SERVICE_POLICY_KEYS } from '../../compose/service-policies.ts';
+import { POLICY_KEYS } from '../../compose/volume-policies.ts';
 import { checkExtensionKey, optionsOf } from './extensions.ts';
 import { KEY_RULES, type KeyRule } from './keys.ts';
-import { checkTopLevelPolicies } from './mounts/volume-policies.ts';
 import { Report } from './report.ts';
-import { checkTopLevelRoutes } from './service/routes.ts';
-import { checkTopLevelServicePolicies } from './service/service-policies.ts';
+import { definedServices, type StackScope } from './scope.ts';
 
 interface KeyNode {
   rule?: KeyRule;
@@ -35,12 +36,30 @@ export function extensionWarnings(loaded: LoadedProject): string[] {
   const { project } = loaded;
   const report = new Report((path) => loaded.locate(path));
   visit(project, keyTree(false), '', report);
-  checkTopLevelRoutes({ project, loaded, report });
-  checkTopLevelServicePolicies({ project, loaded, report });
-  checkTopLevelPolicies({ project, loaded, report });
+  checkTopLevelKeys({ project, loaded, report });
   for (const [key, service] of Object.entries(project.services))
     optionsOf('services.*', service, report.at('services', key));
   return report.asWarnings();
+}
+
+/** A top-level `x-` key of ours may hold an anchor, but then some service or volume has that key. */
+export function checkTopLevelKeys(stack: Pick<StackScope, 'project' | 'loaded' | 'report'>): void {
+  const { project, report } = stack;
+  const services = definedServices(stack);
+  if (project[ROUTES_KEY] && !services.some((one) => one[ROUTES_KEY]))
+    report.at(ROUTES_KEY).warn('ignored: routes belong directly under a service');
+  for (const key of SERVICE_POLICY_KEYS) {
+    if (project[key] && services.every((one) => one[key] === undefined))
+      report.at(key).warn('ignored: it belongs directly under a service');
+  }
+  const volumes = [
+    ...Object.values(project.volumes ?? {}),
+    ...services.flatMap((one) => one.volumes ?? []),
+  ];
+  for (const key of POLICY_KEYS) {
+    if (project[key] && !volumes.some((volume) => volume?.[key]))
+      report.at(key).warn('ignored: it belongs under a top-level volume');
+  }
 }
 
 function visit(value: unknown, { rule, children }: KeyNode, path: string, report: Report): void {

@@ -1,18 +1,16 @@
 /** Converts a resolved Compose project into the spec of a stack. */
+
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type { LoadedProject, Project } from '../../compose/project.ts';
 import { convertBuild } from './builds.ts';
-import { checkKeys } from './check-keys.ts';
+import { checkKeys, checkTopLevelKeys } from './check-keys.ts';
 import { addDeclaredFiles } from './files.ts';
 import { Mounts } from './mounts/mounts.ts';
-import { checkTopLevelPolicies } from './mounts/volume-policies.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
-import { checkTopLevelRoutes } from './service/routes.ts';
 import { convertService } from './service/service.ts';
-import { checkTopLevelServicePolicies } from './service/service-policies.ts';
 import { groupSidecars } from './service/sidecar-groups.ts';
 import { foldSidecars } from './service/sidecars.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
@@ -35,9 +33,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     deferred: new Set(),
   };
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
-  checkTopLevelRoutes(stack);
-  checkTopLevelServicePolicies(stack);
-  checkTopLevelPolicies(stack);
+  checkTopLevelKeys(stack);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');
   const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>

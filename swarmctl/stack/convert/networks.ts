@@ -1,6 +1,7 @@
 import type { NetworkAttachmentConfig } from '../../../common/api/docker/service-spec.ts';
 import type { StackNetwork } from '../../../common/api/stacks/stack.ts';
 import { compact } from '../../../common/base/compact.ts';
+import { append } from '../../../common/base/group-by.ts';
 import { checkAlias } from '../../../common/docker/containers/names.ts';
 import {
   checkEndpointOptions,
@@ -143,9 +144,7 @@ function linkAliases(stack: StackScope): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
   for (const link of definedServices(stack).flatMap(({ links }) => links ?? [])) {
     const [key = '', alias = key] = link.split(':');
-    const list = aliases.get(key) ?? [];
-    list.push(alias);
-    aliases.set(key, list);
+    append(aliases, key, alias);
   }
   return aliases;
 }

@@ -1,25 +1,30 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, InvalidArgumentError } from 'commander';
 import type {
   StackApplyOptions,
   StackObject,
   StackPlan,
   StackRevision,
+  StackState,
 } from '../../../common/api/stacks/stack.ts';
 import { notableData } from '../../../common/stacks/data-text.ts';
 import { dataLines, planLines } from '../../../common/stacks/plan-lines.ts';
 import { CliError } from '../../base/cli-error.ts';
+import { isNotFound } from '../../client/client.ts';
+import { Reconnect } from '../../client/poll.ts';
 import { parseDuration } from '../../options/parse.ts';
-import { type Context, print } from '../../output/context.ts';
+import { type Context, describeError, print } from '../../output/context.ts';
+import { jsonLines } from '../../output/json-lines.ts';
 import { Lines } from '../../output/lines.ts';
 import { escapeLine } from '../../output/text-output.ts';
+import { CANARY_POLL_MS } from '../../service/progress/canary-watch.ts';
 import { warnOfCutRequests } from '../../service/progress/cut-requests.ts';
 import { checkServing } from '../../service/progress/serving.ts';
 import { untilLoaded, waitForRoutes } from '../../service/route-wait.ts';
-import { revisionsOf, stackFilter } from '../api.ts';
+import { revisionsOf, stackFilter, stackPath } from '../api.ts';
 import { awaitRollback, examine, type Failure, failureLines } from '../failure-report.ts';
 import { progressLines } from '../progress-lines.ts';
 import { StackCanaries } from './canaries.ts';
-import { isUnderWay, watchStack } from './watch.ts';
 
 /** The flags that `stack deploy` and `stack rollback` share. */
 export interface ApplyFlags {
@@ -33,6 +38,10 @@ export interface ApplyFlags {
 /** More would scroll the first causes off the screen. */
 const EXPLAINED_FAILURES_MAX = 5;
 const DEFAULT_ROWS = 24;
+
+const UNDER_WAY: readonly StackState[] = ['deploying', 'rolling-back'];
+
+const isUnderWay = ({ State }: StackObject): boolean => UNDER_WAY.includes(State);
 
 export function addApplyOptions(command: Command): Command {
   return command
@@ -212,4 +221,41 @@ export function parseTimeout(value: string): number {
   const seconds = Math.ceil(/^\d+$/.test(value) ? Number(value) : parseDuration(value) / 1e9);
   if (seconds > 0) return seconds;
   throw new InvalidArgumentError(`"${value}" must be positive.`);
+}
+
+/** Yields a stack's status from `revision` on, reconnecting until the caller stops or the stack is removed. */
+async function* watchStack(
+  context: Context,
+  name: string,
+  revision: number,
+): AsyncGenerator<StackObject, never> {
+  const reconnect = new Reconnect();
+  const removed = new CliError(`stack ${name} was removed while it was being deployed`);
+  for (;;) {
+    let failure: unknown = new CliError('the daemon ended the stream');
+    try {
+      const answer = await context.api.stream('GET', stackPath(name), { query: { watch: 1 } });
+      for await (const stack of jsonLines<StackObject>(answer)) {
+        if (stack.State === 'removing') throw removed;
+        // A manager that has just restarted may lag behind.
+        if (stack.Revision < revision) continue;
+        reconnect.reset();
+        yield stack;
+        // A canary's figures change without a change of the stack, so it is polled.
+        if (stack.Services.some(({ CanaryID }) => CanaryID)) {
+          await delay(CANARY_POLL_MS);
+          break;
+        }
+      }
+    } catch (error) {
+      if (error === removed || isNotFound(error)) throw removed;
+      failure = error;
+    }
+    await reconnect.after(failure).catch((error: unknown) => {
+      throw new CliError(
+        `lost track of stack ${name}: ${describeError(error)}\n` +
+          `The managers continue the deploy; "swarmctl stack ls" shows its state.`,
+      );
+    });
+  }
 }

@@ -1,6 +1,6 @@
 /** Scalar types of the schema. Each also takes a string, which is what interpolation yields. */
 import { isIP } from 'node:net';
-import { isAbsolute, join, posix, resolve } from 'node:path';
+import { isAbsolute, join, resolve } from 'node:path';
 import { formatDuration } from '../../../../common/formats/duration.ts';
 import { parseSize } from '../../../../common/formats/units.ts';
 import { isWindowsPath } from '../../../base/platform/paths.ts';
@@ -70,12 +70,10 @@ export const duration: ScalarSchema = {
   print: durationText,
 };
 
-export const fileMode: ScalarSchema = {
-  ...scalar('an octal mode such as 0440', (value) => {
-    if (typeof value === 'number') return Number.isInteger(value) && value >= 0 ? value : undefined;
-    return /^[0-7]{1,11}$/.test(`${value}`) ? Number.parseInt(`${value}`, 8) : undefined;
-  }),
-};
+export const fileMode = scalar('an octal mode such as 0440', (value) => {
+  if (typeof value === 'number') return Number.isInteger(value) && value >= 0 ? value : undefined;
+  return /^[0-7]{1,11}$/.test(`${value}`) ? Number.parseInt(`${value}`, 8) : undefined;
+});
 
 export const ipAddress = scalar('an IP address', (value) =>
   typeof value === 'string' && isIP(value) ? value : undefined,
@@ -100,11 +98,6 @@ export function absolutePath(path: string, { directory, home }: Scope): string {
   if (isAbsolutePath(path)) return path;
   if (!path.startsWith('~')) return resolve(directory, path);
   return resolve(home ? join(home, path.slice(1)) : join(directory, path));
-}
-
-/** A container's path without `.`, `..` and a trailing slash. */
-export function cleanPath(path: string): string {
-  return posix.join(path).replace(/(?<=.)\/$/, '');
 }
 
 /** Go's `%v`, which gives a float an exponent sooner than JavaScript does. */

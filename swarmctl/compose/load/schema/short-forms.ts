@@ -1,3 +1,4 @@
+import { cleanPath } from '../../../../common/data/names.ts';
 import { IS_WINDOWS, isWindowsPath } from '../../../base/platform/paths.ts';
 import { expandPortSpec, splitPortSpec } from '../../../options/port-spec.ts';
 import type { ModelPath, Mount, Port } from '../../project.ts';
@@ -13,7 +14,7 @@ import {
   treeOf,
   withEntries,
 } from '../tree.ts';
-import { absolutePath, cleanPath, isAbsolutePath } from './scalars.ts';
+import { absolutePath, isAbsolutePath } from './scalars.ts';
 import type { Scope } from './schema.ts';
 import { shellWords } from './shell-words.ts';
 

@@ -1,6 +1,7 @@
 /** The schema of the larger sections of a service. */
 
 import { capitalize } from '../../../../common/base/text.ts';
+import { cleanPath } from '../../../../common/data/names.ts';
 import { PORT_MAX } from '../../../../common/net/port.ts';
 import type { BlkioLimit, ModelPath } from '../../project.ts';
 import {
@@ -31,7 +32,6 @@ import {
   boolean,
   buildContext,
   bytes,
-  cleanPath,
   count,
   decimal,
   duration,

@@ -234,7 +234,7 @@ export const SERVICE = object({
   ...servicePolicies,
 });
 
-function resources(fields: ObjectSchema['fields'], complete: Schema['complete']): Schema {
+function resources(fields: ObjectSchema['fields'], complete?: Schema['complete']): Schema {
   const common = { name: string, external: boolean, labels: mapping };
   const resource = object(
     { ...common, ...fields },
@@ -294,17 +294,14 @@ export const PROJECT = object({
     ),
   ),
   services: map(SERVICE, { hasNames: true, printsZero: true }),
-  networks: resources(
-    {
-      ...driver,
-      ipam,
-      internal: boolean,
-      attachable: boolean,
-      enable_ipv4: explicit(boolean),
-      enable_ipv6: explicit(boolean),
-    },
-    undefined,
-  ),
+  networks: resources({
+    ...driver,
+    ipam,
+    internal: boolean,
+    attachable: boolean,
+    enable_ipv4: explicit(boolean),
+    enable_ipv6: explicit(boolean),
+  }),
   volumes: resources({ ...driver, ...volumePolicies }, completeVolume),
   secrets: resources({ ...fileSources, ...driver }, needsOneOf('file', 'environment')),
   configs: resources(

@@ -134,6 +134,6 @@ export function isInImage(scope: ServiceScope, source: string): boolean {
   );
 }
 
-function mountsOf(spec: ServiceSpec | undefined): readonly Mount[] {
+export function mountsOf(spec: ServiceSpec | undefined): readonly Mount[] {
   return spec?.TaskTemplate.ContainerSpec?.Mounts ?? [];
 }

@@ -1,4 +1,5 @@
 /** Bind mounts of project files, which exist on the client but not on the nodes. */
+
 import { basename, posix, resolve } from 'node:path';
 import type { Mount } from '../../../../common/api/docker/service-spec.ts';
 import { compact } from '../../../../common/base/compact.ts';
@@ -24,6 +25,7 @@ import {
   hasWritableTmpfs,
   isInImage,
   mayCreate,
+  mountsOf,
 } from './bind-layout.ts';
 import { pathInVolume, seedFiles, seedReferences } from './seeds.ts';
 
@@ -92,7 +94,7 @@ function innerRoots(scope: BindScope, source: string, hidden: readonly string[])
     (root) =>
       root !== source && isWithin(root, source) && !hidden.some((one) => isWithin(root, one)),
   );
-  const mounted = deployed?.TaskTemplate.ContainerSpec?.Mounts ?? [];
+  const mounted = mountsOf(deployed);
   return below.filter((root) => {
     const volume = objectName(stack, root);
     const target = posix.join(scope.bind.target, relativePosix(source, root));
@@ -145,7 +147,7 @@ function inVolume(scope: BindScope, root: string, source: string): Mounted {
 
 function isFileVolume({ stack, deployed, bind }: BindScope, root: string): boolean {
   if (resolve(bind.source ?? '') !== root) return false;
-  return (deployed?.TaskTemplate.ContainerSpec?.Mounts ?? []).some(
+  return mountsOf(deployed).some(
     ({ Source, Target, VolumeOptions }) =>
       Source === objectName(stack, root) &&
       Target === bind.target &&

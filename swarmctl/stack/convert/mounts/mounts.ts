@@ -17,7 +17,6 @@ import { convertLocalBind, type Mounted } from './local-binds.ts';
 import type { Entry } from './volume-policies.ts';
 import { withPolicies } from './volume-policies.ts';
 
-/** An entry of `volumes`, of the service itself or inherited through `volumes_from`. */
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `secrets` and `configs`. */
 export class Mounts {
   readonly #stack: StackScope;

@@ -1,6 +1,7 @@
 /** Converts `x-standby`, `x-backup`, `x-snapshot` and `x-writers` to mount labels. */
 
 import type { Mount } from '../../../../common/api/docker/service-spec.ts';
+import { compact } from '../../../../common/base/compact.ts';
 import { parsePolicyLabels } from '../../../../common/data/backups/policy.ts';
 import {
   POLICY_LABELS as LABELS,
@@ -12,7 +13,7 @@ import { formatDuration } from '../../../../common/formats/duration.ts';
 import type * as Compose from '../../../compose/project.ts';
 import { POLICY_KEYS, type VolumePolicies } from '../../../compose/volume-policies.ts';
 import type { Report } from '../report.ts';
-import { definedServices, type ServiceScope, type StackScope } from '../scope.ts';
+import type { ServiceScope, StackScope } from '../scope.ts';
 
 /** An entry of `volumes`. Its `owner` is another service if `volumes_from` has copied it. */
 export interface Entry {
@@ -60,31 +61,12 @@ export function withPolicies(
   return mounts.map((one) => (one === mount ? { ...one, VolumeOptions } : one));
 }
 
-/** A top-level key may hold an anchor, but then some volume has a policy. */
-export function checkTopLevelPolicies(
-  stack: Pick<StackScope, 'project' | 'loaded' | 'report'>,
-): void {
-  const { project, report } = stack;
-  const volumes = [
-    ...Object.values(project.volumes ?? {}),
-    ...definedServices(stack).flatMap((one) => one.volumes ?? []),
-  ];
-  for (const key of POLICY_KEYS) {
-    if (project[key] && !volumes.some((volume) => volume?.[key]))
-      report.at(key).warn('ignored: it belongs under a top-level volume');
-  }
-}
-
 function labelsOf(declared: VolumePolicies, report: Report): Compose.Mapping {
   const { 'x-standby': standby, 'x-backup': backup, 'x-snapshot': snapshot } = declared;
   const duration = (ns: number | undefined) =>
     ns === undefined ? undefined : formatDuration(ns / 1e6);
   const checked = (key: string, settings: Record<string, string | undefined>): Compose.Mapping => {
-    const labels = Object.fromEntries(
-      Object.entries(settings).flatMap(([label, value]) =>
-        value === undefined ? [] : [[label, value]],
-      ),
-    );
+    const labels = compact(settings) as Compose.Mapping;
     report.at(key).attempt(() => parsePolicyLabels(labels));
     return labels;
   };

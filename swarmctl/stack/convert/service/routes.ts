@@ -4,7 +4,7 @@ import { ROUTES_LABEL, type Route } from '../../../../common/edge/routes/route.t
 import { secretNameOf } from '../../../../common/edge/routes/values.ts';
 import type { Mapping, Project } from '../../../compose/project.ts';
 import { ROUTES_KEY, routeOf } from '../../../compose/routes.ts';
-import { definedServices, type ServiceScope, type StackScope } from '../scope.ts';
+import type { ServiceScope } from '../scope.ts';
 
 /** The service label for `x-routes`. */
 export function routeLabels({ stack, service, report }: ServiceScope): Mapping {
@@ -26,14 +26,6 @@ export function routeLabels({ stack, service, report }: ServiceScope): Mapping {
       formatRoutes(written.map((one) => withSecretNames(routeOf(one), stack.project))),
     );
   return label ? { [ROUTES_LABEL]: label } : {};
-}
-
-/** A top-level `x-routes` may hold an anchor, but then some service has routes. */
-export function checkTopLevelRoutes(
-  stack: Pick<StackScope, 'project' | 'loaded' | 'report'>,
-): void {
-  if (!stack.project[ROUTES_KEY] || definedServices(stack).some((one) => one[ROUTES_KEY])) return;
-  stack.report.at(ROUTES_KEY).warn('ignored: routes belong directly under a service');
 }
 
 function withSecretNames(route: Route, { secrets }: Project): Route {

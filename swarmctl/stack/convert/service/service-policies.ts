@@ -3,9 +3,9 @@ import {
   SERVICE_POLICY_LABELS,
 } from '../../../../common/workloads/policies/labels.ts';
 import type { Mapping } from '../../../compose/project.ts';
-import { policyLabelOf, SERVICE_POLICY_KEYS } from '../../../compose/service-policies.ts';
+import { policyLabelOf } from '../../../compose/service-policies.ts';
 import { normalizePolicy } from '../../../service/spec/policy-labels.ts';
-import { definedServices, type ServiceScope, type StackScope } from '../scope.ts';
+import type { ServiceScope } from '../scope.ts';
 
 /** The service labels for `x-canary` and `x-autoscale`. */
 export function servicePolicyLabels({ service, report }: ServiceScope): Mapping {
@@ -25,14 +25,4 @@ export function servicePolicyLabels({ service, report }: ServiceScope): Mapping 
     if (value) labels[label] = value;
   }
   return labels;
-}
-
-/** A top-level key may hold an anchor, but then some service has that policy. */
-export function checkTopLevelServicePolicies(
-  stack: Pick<StackScope, 'project' | 'loaded' | 'report'>,
-): void {
-  for (const key of SERVICE_POLICY_KEYS) {
-    if (stack.project[key] && definedServices(stack).every((one) => one[key] === undefined))
-      stack.report.at(key).warn('ignored: it belongs directly under a service');
-  }
 }

@@ -3,9 +3,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { append } from '../../../../common/base/group-by.ts';
 import { CLUSTER_LIMITS } from '../../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
+import { joinedService } from '../../../compose/load/select.ts';
 import { ROUTES_KEY } from '../../../compose/routes.ts';
 import { SERVICE_POLICY_KEYS } from '../../../compose/service-policies.ts';
-import { joinedService } from '../../../compose/sidecars.ts';
 import { EXTENSION } from '../extensions.ts';
 import { type ServiceScope, type StackScope, serviceScope } from '../scope.ts';
 
