@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorMessage } from '../../common/base/errors.ts';
+import { ignoreMissing } from '../../common/base/system-errors.ts';
 import type { TlsIdentity } from '../../common/net/tls-files.ts';
 import { writeFileAtomic } from '../../common/system/storage/atomic-file.ts';
 import { CliError } from '../base/cli-error.ts';
@@ -67,10 +68,7 @@ export function noSuchContext(name: string): CliError {
 /** Sorted by name. A damaged context is skipped with a warning. */
 export async function listContexts({ env, err }: Caller): Promise<StoredContext[]> {
   const directory = join(storeDirectory(env), 'meta');
-  const ids = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error;
-    return [];
-  });
+  const ids = (await readdir(directory).catch(ignoreMissing)) ?? [];
   const contexts: StoredContext[] = [];
   for (const id of ids) {
     try {

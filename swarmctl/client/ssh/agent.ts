@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { CliError, ConnectionError } from '../../base/cli-error.ts';
 import { parseDestination, type SshDestination } from './destination.ts';
-import { spawnSsh } from './spawn.ts';
+import { spawnSsh } from './multiplex.ts';
 
 const RESPONSE = 'HTTP/1.';
 

@@ -1,4 +1,9 @@
-import { execFile, spawnSync } from 'node:child_process';
+import {
+  type ChildProcessWithoutNullStreams,
+  execFile,
+  spawn,
+  spawnSync,
+} from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { lstatSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -117,4 +122,17 @@ function ensurePrivate(path: string, uid: number): boolean {
   } catch {
     return false;
   }
+}
+
+/**
+ * Runs a command through the user's own `ssh`. The remote login shell parses the words of `command`,
+ * so the caller quotes them. `options` of ssh take precedence over our defaults.
+ */
+export function spawnSsh(
+  destination: SshDestination,
+  command: readonly string[],
+  options: readonly string[] = [],
+): ChildProcessWithoutNullStreams {
+  const login = [...connectionOptions(destination), ...loginArguments(destination)];
+  return spawn('ssh', [...options, ...login, ...command]);
 }

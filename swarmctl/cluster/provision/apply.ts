@@ -3,10 +3,11 @@ import { errorMessage } from '../../../common/base/errors.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { withPort } from '../../../common/net/ip-port.ts';
 import { CliError } from '../../base/cli-error.ts';
+import type { ServerPackage } from '../release/server-package.ts';
 import { emptySpec } from '../swarm/spec.ts';
 import { type ManagerApi, readCluster } from './cluster-reader.ts';
 import { MANAGER_PORT } from './facts/probes.ts';
-import type { PackageFile, Report } from './install.ts';
+import type { Report } from './install.ts';
 import { enterCluster, eventually, prepareNode } from './node-steps.ts';
 import { FOUNDERS_LABEL, foundersLabel, unreadyReason } from './plan/membership.ts';
 import type { NodePlan, Plan, Role } from './plan/plan.ts';
@@ -18,7 +19,7 @@ export interface Execution {
   readonly plan: Plan;
   readonly addresses: ReadonlyMap<string, string>;
   /** By architecture. */
-  readonly packages: ReadonlyMap<string, PackageFile>;
+  readonly packages: ReadonlyMap<string, ServerPackage>;
   readonly addressPool: readonly string[];
   /** Whether a new cluster encrypts its data path. */
   readonly isEncrypted: boolean;

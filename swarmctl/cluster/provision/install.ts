@@ -1,17 +1,11 @@
 import { systemClock } from '../../../common/async/clock.ts';
 import { retry } from '../../../common/async/retry.ts';
 import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
+import type { ServerPackage } from '../release/server-package.ts';
 import { RemoteError } from './remote/errors.ts';
 import type { Machine } from './remote/machine.ts';
 
 const timeoutMs = PROVISION_LIMITS.install.max * 1000;
-
-export interface PackageFile {
-  readonly path: string;
-  readonly size: number;
-  readonly sha256: string;
-  readonly version: string;
-}
 
 export type Report = (status: string, detail?: string) => void;
 
@@ -81,10 +75,14 @@ rm -f "$package"
 rmdir --ignore-fail-on-non-empty /var/cache/swarm-ts
 `;
 
-export const remotePath = ({ sha256 }: PackageFile) => `/var/cache/swarm-ts/${sha256}.deb`;
+export const remotePath = ({ sha256 }: ServerPackage) => `/var/cache/swarm-ts/${sha256}.deb`;
 
 /** Copies the package to the machine unless it is there, and verifies it there. */
-export function uploadPackage(machine: Machine, file: PackageFile, report: Report): Promise<void> {
+export function uploadPackage(
+  machine: Machine,
+  file: ServerPackage,
+  report: Report,
+): Promise<void> {
   const args = [remotePath(file), file.sha256];
   const onProgress = (sent: number) =>
     report('uploading', `${Math.floor((100 * sent) / file.size)}%`);
@@ -97,7 +95,7 @@ export function uploadPackage(machine: Machine, file: PackageFile, report: Repor
 /** Uploads and installs the package, which restarts swarmd. `recommended` adds buildah and others. */
 export async function installPackage(
   machine: Machine,
-  file: PackageFile,
+  file: ServerPackage,
   report: Report,
   { recommended = false } = {},
 ): Promise<void> {

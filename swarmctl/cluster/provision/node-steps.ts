@@ -5,8 +5,9 @@ import { PROVISION_LIMITS } from '../../../common/limits/provision.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError } from '../../client/client.ts';
 import { closeSharedConnection } from '../../client/ssh/multiplex.ts';
+import type { ServerPackage } from '../release/server-package.ts';
 import type { Facts } from './facts/facts.ts';
-import { installPackage, type PackageFile, type Report, reconnecting } from './install.ts';
+import { installPackage, type Report, reconnecting } from './install.ts';
 import { type NodePlan, needsGrant } from './plan/plan.ts';
 import { RemoteError } from './remote/errors.ts';
 import type { Machine } from './remote/machine.ts';
@@ -32,7 +33,7 @@ const GRANT = 'gpasswd -a "$1" swarm';
 export async function prepareNode(
   machine: Machine,
   { facts, role, steps }: NodePlan,
-  file: PackageFile | undefined,
+  file: ServerPackage | undefined,
   report: Report,
 ): Promise<void> {
   if (file && steps.includes('install')) {

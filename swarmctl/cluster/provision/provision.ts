@@ -2,11 +2,11 @@ import { errorMessage } from '../../../common/base/errors.ts';
 import { closeSharedConnection } from '../../client/ssh/multiplex.ts';
 import { confirm } from '../../options/prompt.ts';
 import { type Context, print } from '../../output/context.ts';
+import type { ServerPackage } from '../release/server-package.ts';
 import { serverPackage } from '../release/server-package.ts';
 import { applyPlan } from './apply.ts';
 import type { ManagerApi } from './cluster-reader.ts';
 import type { Facts } from './facts/facts.ts';
-import type { PackageFile } from './install.ts';
 import type { Inventory } from './inventory.ts';
 import { keptVolumeWarnings, readContents } from './maintenance/contents.ts';
 import { checkNetwork } from './network/check.ts';
@@ -101,8 +101,8 @@ export async function fetchPackages(
   { problems }: Surveyor,
   installing: readonly Facts[],
   source: string | undefined,
-): Promise<Map<string, PackageFile>> {
-  const packages = new Map<string, PackageFile>();
+): Promise<Map<string, ServerPackage>> {
+  const packages = new Map<string, ServerPackage>();
   for (const architecture of ['amd64', 'arm64'] as const) {
     if (!installing.some((facts) => facts.architecture === architecture)) continue;
     try {

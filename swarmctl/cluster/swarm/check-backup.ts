@@ -1,13 +1,36 @@
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, createWriteStream } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { readAtMost } from '../../../common/async/read-at-most.ts';
 import { TarReader } from '../../../common/formats/tar/reader.ts';
 import { CliError } from '../../base/cli-error.ts';
-import type { BackupFile, BackupManifest } from './backup-manifest.ts';
 
 const MANIFEST = 'manifest.json';
 /** It names the chunks of a snapshot, of a MiB each. */
 const MANIFEST_BYTES_MAX = 64 * 1024 * 1024;
+
+/** What a backup says about itself, as far as it is shown. */
+export interface BackupManifest {
+  readonly format: number;
+  /** RFC 3339. */
+  readonly createdAt: string;
+  readonly clusterId: string;
+  readonly nodeId: string;
+  readonly index: number;
+  readonly locked: boolean;
+  readonly membership: { readonly members: readonly { nodeId: string; addr: string }[] };
+  readonly objects: Readonly<Record<string, number>>;
+  readonly files: readonly BackupFile[];
+}
+
+interface BackupFile {
+  readonly name: string;
+  readonly size: number;
+  readonly sha256: string;
+}
 
 /** Reads the whole file and compares it with its manifest. Throws a CliError that says what is wrong. */
 export async function checkBackup(path: string): Promise<BackupManifest> {
@@ -60,4 +83,21 @@ async function readManifest(content: AsyncIterable<Buffer>): Promise<string> {
   const tooLong = () => new Error('its manifest is too large');
   const bytes = await readAtMost(content, MANIFEST_BYTES_MAX, tooLong);
   return bytes.toString('utf8');
+}
+
+/** Writes the backup, reads it back, and only then gives it its name. Readable by its owner alone. */
+export async function download(source: Readable, path: string): Promise<BackupManifest> {
+  const partial = join(dirname(path), `.${basename(path)}.partial`);
+  try {
+    await rm(partial, { force: true });
+    const options = { flags: 'wx', mode: 0o600, flush: true };
+    await pipeline(source, createWriteStream(partial, options));
+    const manifest = await checkBackup(partial);
+    await rename(partial, path);
+    return manifest;
+  } catch (error) {
+    await rm(partial, { force: true }).catch(() => undefined);
+    if (error instanceof CliError) throw error;
+    throw new CliError(`cannot write ${path}: ${(error as Error).message}`);
+  }
 }

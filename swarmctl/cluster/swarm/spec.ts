@@ -6,6 +6,7 @@ import {
   type DataPathSpec,
 } from '../../../common/api/cluster/data-path.ts';
 import type { Info, Swarm } from '../../../common/api/docker/objects.ts';
+import { compact } from '../../../common/base/compact.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { parseBoolean, parseCount, parseDuration, parseInteger } from '../../options/parse.ts';
 import { type Context, print } from '../../output/context.ts';
@@ -88,31 +89,30 @@ export async function withFiles<F extends SpecFlags>(flags: F): Promise<F> {
 }
 
 export function specOf(flags: SpecFlags, spec: Spec): Spec {
-  const set = <T>(key: string, value: T | undefined) =>
-    value === undefined ? {} : { [key]: value };
   return {
     ...spec,
     Orchestration: {
       ...spec.Orchestration,
-      ...set('TaskHistoryRetentionLimit', flags.taskHistoryLimit),
+      ...compact({ TaskHistoryRetentionLimit: flags.taskHistoryLimit }),
     },
     Raft: {
       ...spec.Raft,
-      ...set('SnapshotInterval', flags.snapshotInterval),
-      ...set('KeepOldSnapshots', flags.maxSnapshots),
+      ...compact({
+        SnapshotInterval: flags.snapshotInterval,
+        KeepOldSnapshots: flags.maxSnapshots,
+      }),
     },
-    Dispatcher: { ...spec.Dispatcher, ...set('HeartbeatPeriod', flags.dispatcherHeartbeat) },
+    Dispatcher: { ...spec.Dispatcher, ...compact({ HeartbeatPeriod: flags.dispatcherHeartbeat }) },
     CAConfig: {
       ...spec.CAConfig,
-      ...set('NodeCertExpiry', flags.certExpiry),
-      ...set('ExternalCAs', flags.externalCa),
+      ...compact({ NodeCertExpiry: flags.certExpiry, ExternalCAs: flags.externalCa }),
     },
-    EncryptionConfig: { ...spec.EncryptionConfig, ...set('AutoLockManagers', flags.autolock) },
+    EncryptionConfig: {
+      ...spec.EncryptionConfig,
+      ...compact({ AutoLockManagers: flags.autolock }),
+    },
     ...(changesDataPath(flags) && {
-      DataPath: {
-        ...set('Filter', flags.dataPathFilter),
-        ...set('Encryption', flags.dataPathEncryption),
-      },
+      DataPath: compact({ Filter: flags.dataPathFilter, Encryption: flags.dataPathEncryption }),
     }),
   };
 }

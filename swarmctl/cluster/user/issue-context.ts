@@ -1,16 +1,22 @@
+import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { IssuedCertificate, UserEndpoint } from '../../../common/api/access/users.ts';
 import { isPort } from '../../../common/net/port.ts';
+import type { TlsIdentity } from '../../../common/net/tls-files.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError } from '../../client/client.ts';
-import type { Context } from '../../output/context.ts';
+import { packContext } from '../../contexts/archive.ts';
+import { MANAGERS_FIELD, type StoredManagers } from '../../contexts/failover/endpoints.ts';
 import {
-  checkContext,
-  checkExportPath,
-  type DockerContext,
-  exportContext,
-  saveContext,
-} from './docker-context.ts';
+  checkContextName,
+  contextHost,
+  newContext,
+  readContext,
+  type StoredContext,
+  writeContext,
+} from '../../contexts/store.ts';
+import type { Context } from '../../output/context.ts';
 import { describeExpiry } from './expiry.ts';
 import { createKeyRequest } from './key-request.ts';
 import {
@@ -40,6 +46,15 @@ export interface ContextPlan {
   readonly endpoint: string | undefined;
   readonly isSaved: boolean;
   readonly output: string | undefined;
+}
+
+interface DockerContext {
+  readonly name: string;
+  readonly user: string;
+  /** The first is the context's own, and the only one that `docker` uses. */
+  readonly hosts: readonly string[];
+  /** Unknown to releases before 0.4.0. */
+  readonly clusterId: string | undefined;
 }
 
 export function addContextFlags(command: Command): Command {
@@ -91,7 +106,7 @@ export async function issueContext(
   const tls = { ca: served.CACertificate, cert: issued.Certificate, key };
   try {
     if (output !== undefined) await exportContext(output, stored, tls);
-    if (plan.isSaved) await saveContext(env, stored, tls);
+    if (plan.isSaved) await writeContext(env, metaOf(stored), tls);
   } catch (error) {
     await api.delete(`/users/${userId}/credentials/${issued.ID}`).catch(() => undefined);
     throw new CliError(`cannot write the Docker context: ${(error as Error).message}`);
@@ -168,4 +183,41 @@ async function openPort(
     );
   }
   return result;
+}
+
+/** Throws CliError unless the context is new, or an earlier one for the same user and cluster. */
+function checkContext(env: NodeJS.ProcessEnv, context: DockerContext): void {
+  const { name } = context;
+  checkContextName(name);
+  const old = readContext(env, name);
+  const isSameUser = old?.Metadata?.Description === metaOf(context).Metadata?.Description;
+  if (!old) return;
+  const oldId = (old.Metadata?.[MANAGERS_FIELD] as StoredManagers | undefined)?.ClusterID;
+  const isSameCluster =
+    contextHost(old) === context.hosts[0] || (oldId && oldId === context.clusterId);
+  if (isSameUser && isSameCluster) return;
+  throw new CliError(
+    `Docker context "${name}" exists for another user or host: use --context NAME, or run "swarmctl context rm ${name}"`,
+  );
+}
+
+function checkExportPath(path: string): void {
+  if (existsSync(path)) throw new CliError(`${path} exists: remove it, or choose another --output`);
+}
+
+/** Writes the archive that `docker context import` reads. */
+async function exportContext(
+  path: string,
+  context: DockerContext,
+  tls: TlsIdentity,
+): Promise<void> {
+  await writeFile(path, packContext(metaOf(context), tls), { flag: 'wx', mode: 0o600 });
+}
+
+function metaOf({ name, user, hosts, clusterId }: DockerContext): StoredContext {
+  const managers = clusterId && { ClusterID: clusterId, Hosts: hosts };
+  return newContext(name, hosts[0] ?? '', {
+    Description: `swarm user ${user}`,
+    ...(managers && { [MANAGERS_FIELD]: managers satisfies StoredManagers }),
+  });
 }

@@ -49,7 +49,7 @@ export async function checkHosts(
   isOpening: boolean,
 ): Promise<Map<string, string>> {
   const deadline = performance.now() + (isOpening ? OPENING_TIMEOUT_MS : 0);
-  const problems = new Map<string, string>();
+
   const check = async (host: string) => {
     const isDown = Cluster.Managers.some(({ Host, IsDown }) => IsDown && Host === host);
     let problem = isDown ? 'the node is down' : await handshake(host, CACertificate);
@@ -57,13 +57,9 @@ export async function checkHosts(
       await delay(RETRY_MS);
       problem = await handshake(host, CACertificate);
     }
-    return problem;
+    return problem ? [[host, problem] as const] : [];
   };
-  const results = await Promise.all(hosts.map(check));
-  for (const [index, problem] of results.entries()) {
-    if (problem) problems.set(hosts[index] as string, problem);
-  }
-  return problems;
+  return new Map((await Promise.all(hosts.map(check))).flat());
 }
 
 /** Lists the problems, and their likely cause. */

@@ -6,8 +6,8 @@ import { plural } from '../../../common/base/text.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError } from '../../client/client.ts';
-import type { BackupManifest } from '../../cluster/swarm/backup-manifest.ts';
-import { download } from '../../cluster/swarm/download-backup.ts';
+import type { BackupManifest } from '../../cluster/swarm/check-backup.ts';
+import { download } from '../../cluster/swarm/check-backup.ts';
 import { checkFree } from '../../options/archive-files.ts';
 import { type Context, describeError, print } from '../../output/context.ts';
 

@@ -3,7 +3,7 @@ import { json } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import type { Info, NodeObject } from '../../../common/api/docker/objects.ts';
 import { CliError } from '../../base/cli-error.ts';
-import type { BackupManifest } from '../../cluster/swarm/backup-manifest.ts';
+import type { BackupManifest } from '../../cluster/swarm/check-backup.ts';
 import { checkBackup } from '../../cluster/swarm/check-backup.ts';
 import { confirm, promptSecret } from '../../options/prompt.ts';
 import { type Context, print } from '../../output/context.ts';

@@ -10,8 +10,6 @@ import { moveStatus } from '../../output/move-progress.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { slotsNamed, waitSilently } from '../follow/slots.ts';
 
-/** The managers have no records of anonymous volumes, or of older nodes' unclaimed ones: ask the nodes. */
-
 interface MoveFlags {
   readonly to?: string;
   readonly cancel?: boolean;
@@ -171,6 +169,7 @@ async function lastMoveOf(context: Context, name: string): Promise<VolumeMoveObj
   return moves.findLast(({ Phase, Volumes }) => Phase === 'completed' && Volumes.includes(name));
 }
 
+/** The managers have no records of anonymous volumes, or of older nodes' unclaimed ones: ask the nodes. */
 async function copiesOf(context: Context, name: string): Promise<string[]> {
   const cluster = await context.api.ofCluster();
   const { Volumes } = await cluster.get<{

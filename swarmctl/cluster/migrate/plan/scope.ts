@@ -1,4 +1,5 @@
 import type { NodeObject } from '../../../../common/api/docker/objects.ts';
+import { truncatedList } from '../../../../common/base/text.ts';
 import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
 import type { Choices, Source, Target } from '../model.ts';
 
@@ -20,7 +21,5 @@ export const remarks = () => ({ blockers: new Set<string>(), notes: new Set<stri
 export const unique = <T>(items: readonly T[]): T[] => [...new Set(items)];
 
 export function listed(names: readonly string[]): string {
-  const { max } = IMPORT_LIMITS.listed;
-  const more = names.length > max ? ` and ${names.length - max} more` : '';
-  return `${names.slice(0, max).join(', ')}${more}`;
+  return truncatedList(names, IMPORT_LIMITS.listed.max);
 }

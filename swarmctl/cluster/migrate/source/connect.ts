@@ -1,5 +1,5 @@
 // Reaches the engine of each source node: a manager serves only its own volumes and containers.
-import { join } from 'node:path';
+
 import { json } from 'node:stream/consumers';
 import type { Info, NodeObject } from '../../../../common/api/docker/objects.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
@@ -8,6 +8,7 @@ import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
 import { hostOf } from '../../../../common/net/ip-port.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { ApiClient } from '../../../client/client.ts';
+import { filesIn } from '../../../client/connection.ts';
 import {
   destinationUrl,
   parseDestination,
@@ -108,11 +109,7 @@ async function connect(
   { sourceCerts: certs }: SourceFlags,
 ): Promise<Engine> {
   const url = host.includes('://') ? host : `ssh://${host}`;
-  const tls = certs && {
-    tlscacert: join(certs, 'ca.pem'),
-    tlscert: join(certs, 'cert.pem'),
-    tlskey: join(certs, 'key.pem'),
-  };
+  const tls = certs && filesIn(certs);
   const attempt = async (...program: string[]) => {
     const api = new ApiClient(url, { ...tls, ssh: { program, jump } });
     const signal = AbortSignal.timeout(IMPORT_LIMITS.connect.max * 1000);

@@ -8,7 +8,7 @@ import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import { errorCode } from '../../../../common/base/system-errors.ts';
 import { PROVISION_LIMITS } from '../../../../common/limits/provision.ts';
-import { ApiError } from '../../../client/client.ts';
+import { ApiError, ignoreNotFound } from '../../../client/client.ts';
 import type { SshDestination } from '../../../client/ssh/destination.ts';
 import { directTarget } from '../../../client/ssh/multiplex.ts';
 import { type Context, print } from '../../../output/context.ts';
@@ -78,11 +78,8 @@ async function readPublished(
   api: ManagerApi,
 ): Promise<Pick<NodeState, 'services' | 'routePorts' | 'userPort'>> {
   const services = await api.get<ServiceObject[]>('/services');
-  const routes = await api.get<ApiRouteConfig>('/routes/config').catch((error: unknown) => {
-    // Early releases have no routes.
-    if (error instanceof ApiError && error.status === 404) return undefined;
-    throw error;
-  });
+  // Early releases have no routes.
+  const routes = await api.get<ApiRouteConfig>('/routes/config').catch(ignoreNotFound);
   const users = await api.get<UserEndpoint>('/user-api').catch((error: unknown) => {
     // Early releases lack the route, and it is for admins.
     if (error instanceof ApiError && error.status < 500) return undefined;

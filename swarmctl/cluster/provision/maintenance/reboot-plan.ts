@@ -92,15 +92,14 @@ function stageOf({ node, facts }: Host, journal: Journal): RebootStage {
   return facts && bootIdOf(facts) !== entry.bootId ? 'verify' : 'resume';
 }
 
+function movingTasks(drain: readonly DrainStep[] = []): Set<string> {
+  return new Set(drain.filter(movesTask).map(({ Name }) => Name));
+}
+
 const NO_OUTAGE = { moves: 0, down: [], reduced: [] };
 
 function outage({ ID }: NodeObject, { drains, services, tasks }: RebootSurvey) {
-  const moving = new Set(
-    drains
-      .get(ID)
-      ?.filter(movesTask)
-      .map(({ Name }) => Name),
-  );
+  const moving = movingTasks(drains.get(ID));
   const running = groupBy(
     tasks.filter(({ Status }) => Status.State === 'running'),
     ({ ServiceID }) => ServiceID,
@@ -141,12 +140,7 @@ function* nodeProblems(host: NodeReboot, journal: Journal): Iterable<Problem> {
 /** Tasks under the policy `prefer` leave a node that is drained or down, and their data does not. */
 function* dataWarnings({ node, stage }: NodeReboot, survey: RebootSurvey): Iterable<Problem> {
   if (stage === 'verify') return;
-  const moving = new Set(
-    survey.drains
-      .get(node.ID)
-      ?.filter(movesTask)
-      .map(({ Name }) => Name),
-  );
+  const moving = movingTasks(survey.drains.get(node.ID));
   for (const { Name, Node, Owners } of survey.copies) {
     const slots = Node.ID === node.ID ? Owners.filter((slot) => moving.has(slot)) : [];
     if (slots.length === 0) continue;

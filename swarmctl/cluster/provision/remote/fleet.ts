@@ -4,7 +4,7 @@ import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { PROVISION_LIMITS } from '../../../../common/limits/provision.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import type { SshDestination } from '../../../client/ssh/destination.ts';
-import { spawnSsh } from '../../../client/ssh/spawn.ts';
+import { spawnSsh } from '../../../client/ssh/multiplex.ts';
 import { promptSecret } from '../../../options/prompt.ts';
 import type { Context } from '../../../output/context.ts';
 import { RemoteError } from './errors.ts';
