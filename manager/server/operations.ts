@@ -3,7 +3,7 @@ import { FEATURE_LEVEL } from '../../common/base/version.ts';
 import { levelOf } from '../../common/cluster/feature-level.ts';
 import type { ControlService } from '../../proto/gen/swarm/control.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
-import type { NextRootComponents } from '../access/ca/pki/next-root.ts';
+import type { SignerComponents } from '../access/ca/pki/external-ca.ts';
 import * as owners from '../access/owners/operations.ts';
 import * as users from '../access/users/operations.ts';
 import { updateUserPort } from '../access/users/port.ts';
@@ -22,7 +22,6 @@ import * as volumes from '../data/records/operations.ts';
 import { claimRestoredVolume } from '../data/records/restored-volumes.ts';
 import { releaseStackVolume } from '../data/records/stack-volumes.ts';
 import * as certificates from '../edge/certificates/operations.ts';
-import { awaitRoutes, type LoadBarrierContext } from '../edge/routes/await-loaded.ts';
 import * as routes from '../edge/routes/operations.ts';
 import * as alerts from '../health/alerts/operations.ts';
 import { supportsLevel } from '../model/nodes/cluster-level.ts';
@@ -47,10 +46,10 @@ import type { OperationName, Request } from './policies.ts';
 
 /** The CA is above admission, so `ControlContext` cannot name what a root rotation needs. */
 export type OperationContext = ControlContext &
-  NextRootComponents &
+  SignerComponents &
   BackupContext &
   SamplesContext &
-  LoadBarrierContext;
+  routes.LoadBarrierContext;
 
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
 
@@ -101,7 +100,7 @@ const OPERATIONS = {
   startVerify: { handler: backups.startVerify, guard: guards.since(3) },
   cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
-  awaitRoutes: { handler: awaitRoutes, guard: guards.since(4) },
+  awaitRoutes: { handler: routes.awaitRoutes, guard: guards.since(4) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },
   serviceMetrics: { handler: serviceMetrics, guard: guards.since(3) },

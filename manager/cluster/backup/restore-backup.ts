@@ -1,8 +1,7 @@
-import { X509Certificate } from 'node:crypto';
 import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../common/base/version.ts';
 import { requireManagerLevel } from '../../../common/cluster/feature-level.ts';
@@ -18,6 +17,7 @@ import {
   NodeSigner,
   writeNodeFiles,
 } from '../../access/ca/index.ts';
+import { validityOf } from '../../access/ca/pki/clock-skew.ts';
 import { restoreLog, unframe, Vault } from '../../consensus/index.ts';
 import { readSnapshot, type StoreState, writeSnapshot } from '../../store/encoding/snapshot.ts';
 import { kinds } from '../../store/kinds.ts';
@@ -131,14 +131,11 @@ function checkObjects(tables: Tables, manifest: BackupManifest): Cluster {
     const wanted = manifest.objects[kind] ?? 0;
     if (found === wanted) continue;
     const message = `the backup should contain ${wanted} objects of kind ${kind}, but contains ${found}`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+    throw invalid(message);
   }
   const cluster = tables.cluster.get(manifest.clusterId);
   if (cluster) return cluster;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `cluster ${manifest.clusterId} is not in the backup`,
-  );
+  throw invalid(`cluster ${manifest.clusterId} is not in the backup`);
 }
 
 async function readNodeFiles(dir: string, keys: KeyFile): Promise<NodeFiles> {
@@ -156,8 +153,7 @@ async function sameManager(
 ): Promise<Successor> {
   const { manifest, files, state } = backup;
   markVolumesUnreported(state.tables);
-  const { validTo } = new X509Certificate(files.certificatePem);
-  const isValid = Date.parse(validTo) > components.clock.now();
+  const isValid = validityOf(files.certificatePem).notAfter > components.clock.now();
   return {
     nodeId: manifest.nodeId,
     files: isValid ? files : await issueCertificate(components, backup, manifest),

@@ -7,7 +7,7 @@ import {
   newUnlockKey,
   nextRootCa,
 } from '../../access/ca/index.ts';
-import type { NextRootComponents } from '../../access/ca/pki/next-root.ts';
+import type { SignerComponents } from '../../access/ca/pki/external-ca.ts';
 import { admitCluster } from '../../admission/cluster.ts';
 import { admitDataPath } from '../../admission/data-path.ts';
 import { required } from '../../admission/required.ts';
@@ -21,7 +21,7 @@ import { outOfSequence } from '../../store/errors.ts';
  * Throws SWM_INVALID_ARGUMENT, SWM_FAILED_PRECONDITION, SWM_OUT_OF_SEQUENCE.
  */
 export async function updateCluster(
-  context: ControlContext & NextRootComponents,
+  context: ControlContext & SignerComponents,
   request: UpdateClusterRequest,
 ): Promise<{ cluster: Cluster }> {
   const version = required(request, 'version').index;

@@ -9,18 +9,19 @@ import {
   type ClusterSpec,
   NetworkSpec,
   NodeSpec_Availability,
-  NodeSpec_Membership,
 } from '../../../proto/gen/swarm/specs.ts';
-import { IssuanceState, NodeRole } from '../../../proto/gen/swarm/types.ts';
+import { Certificate, IssuanceState, NodeRole } from '../../../proto/gen/swarm/types.ts';
 import type { ManagerSecurity } from '../../access/ca/index.ts';
-import { generateJoinToken, newUnlockKey } from '../../access/ca/index.ts';
+import { newUnlockKey } from '../../access/ca/index.ts';
+import { hashAndTokens } from '../../access/ca/pki/join-token.ts';
+import { DEFAULT_CERTIFICATE_VALIDITY_MS } from '../../access/ca/pki/root-ca.ts';
+import { newNode } from '../../access/ca/signing/ca-service.ts';
 import { recordStoredFeatures } from '../../admission/feature-gate.ts';
 import { PREDEFINED_LABEL } from '../../admission/network.ts';
 import { withOwner } from '../../admission/owner.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { allocateNetwork } from '../../workloads/allocator/network.ts';
 
-const HOUR_MS = 3_600_000;
 const DEFAULT_POOL = '10.0.0.0/8';
 const DEFAULT_SUBNET_SIZE = 24;
 const DEFAULT_DATA_PATH_PORT = 4789;
@@ -97,11 +98,7 @@ function newCluster(setup: ClusterSetup): Cluster {
       caCert: Buffer.from(certificatePem),
       caKey: Buffer.from(keyPem),
       lastForcedRotation: bootstrap.spec.caConfig?.forceRotate ?? 0,
-      caCertHash: `sha256:${digest.toString('hex')}`,
-      joinTokens: {
-        worker: generateJoinToken(digest, random),
-        manager: generateJoinToken(digest, random),
-      },
+      ...hashAndTokens(digest, random),
     },
     unlockKeys: bootstrap.spec.encryptionConfig?.autoLockManagers ? [newUnlockKey(random)] : [],
     defaultAddressPool:
@@ -135,7 +132,8 @@ function completeSpec(spec: ClusterSpec): ClusterSpec {
       // A root that the spec brings is stored as the cluster's root, and nowhere else.
       signingCaCert: Buffer.alloc(0),
       signingCaKey: Buffer.alloc(0),
-      nodeCertExpiry: spec.caConfig?.nodeCertExpiry ?? msToDuration(2160 * HOUR_MS),
+      nodeCertExpiry:
+        spec.caConfig?.nodeCertExpiry ?? msToDuration(DEFAULT_CERTIFICATE_VALIDITY_MS),
     },
   };
 }
@@ -151,25 +149,15 @@ export function firstManagerNode(
   certificatePem: string,
   bootstrap: Pick<BootstrapMode, 'availability' | 'routes'> | undefined,
 ): Node {
-  const role = NodeRole.MANAGER;
-  return Node.fromPartial({
-    id,
-    role,
-    spec: {
-      annotations: {},
-      desiredRole: role,
-      membership: NodeSpec_Membership.ACCEPTED,
-      availability: bootstrap?.availability ?? NodeSpec_Availability.ACTIVE,
-    },
-    certificate: {
-      role,
-      cn: id,
-      status: { state: IssuanceState.ISSUED },
-      certificate: Buffer.from(certificatePem),
-    },
-    status: {},
-    ...(bootstrap?.routes ? { description: { routes: bootstrap.routes } } : {}),
+  const certificate = Certificate.fromPartial({
+    role: NodeRole.MANAGER,
+    cn: id,
+    status: { state: IssuanceState.ISSUED },
+    certificate: Buffer.from(certificatePem),
   });
+  const { availability = NodeSpec_Availability.ACTIVE, routes } = bootstrap ?? {};
+  const node = newNode(id, certificate, availability);
+  return routes ? Node.fromPartial({ ...node, description: { routes } }) : node;
 }
 
 function createNetwork(tx: WriteTx, { random }: ClusterSetup, spec: NetworkSpec): void {

@@ -1,9 +1,8 @@
 import { Client, type ClientOptions, type ServiceError } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { sleep } from '../../../common/async/clock.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
-import { type Random, shuffled } from '../../../common/base/random.ts';
+import { shuffled } from '../../../common/base/random.ts';
 import { FEATURE_LEVEL } from '../../../common/base/version.ts';
-import type { Logger } from '../../../common/log/logger.ts';
 import { GRPC_OPTIONS } from '../../../common/system/grpc/options.ts';
 import { CAService } from '../../../proto/gen/swarm/ca.ts';
 import {
@@ -11,6 +10,7 @@ import {
   type RaftJoinResponse,
 } from '../../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
+import type { JoinComponents } from '../../access/ca/node/withdrawal.ts';
 import type { SecurityConfigApi } from '../../access/ca/pki/types.ts';
 import { LEADER_KEY } from '../../consensus/index.ts';
 import { callAndClose } from '../../rpc/unary.ts';
@@ -20,10 +20,7 @@ const ROUNDS = 10;
 const PAUSE_MS = 1_000;
 const MAX_REDIRECTS = 3;
 
-export interface RaftJoinComponents {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
+export interface RaftJoinComponents extends JoinComponents {
   readonly securityConfig: Pick<SecurityConfigApi, 'clientCredentials'>;
   /** Of every connection to another manager. */
   readonly clientOptions?: ClientOptions | undefined;
@@ -95,28 +92,18 @@ async function joinVia(
   addr: string,
   signal: AbortSignal,
 ): Promise<RaftJoinResponse> {
+  const request = { addr, raftId: 0, featureLevel: FEATURE_LEVEL };
+  const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock: components.clock };
   for (let target = remote, redirects = 0; ; redirects++) {
     try {
-      return await joinAt(components, target, addr, signal);
+      const client = clientOf(components, target);
+      return await callAndClose(client, MembershipService.join, request, options);
     } catch (error) {
       const leader = leaderNamedBy(error);
       if (!leader || redirects === MAX_REDIRECTS) throw error;
       target = leader;
     }
   }
-}
-
-async function joinAt(
-  components: RaftJoinComponents,
-  target: string,
-  addr: string,
-  signal: AbortSignal,
-): Promise<RaftJoinResponse> {
-  const { clock } = components;
-  const client = clientOf(components, target);
-  const options = { timeoutMs: JOIN_TIMEOUT_MS, signal, clock };
-  const request = { addr, raftId: 0, featureLevel: FEATURE_LEVEL };
-  return callAndClose(client, MembershipService.join, request, options);
 }
 
 function clientOf(components: RaftJoinComponents, target: string): Client {

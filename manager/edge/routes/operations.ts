@@ -1,5 +1,7 @@
-import { conflict, failedPrecondition } from '../../../common/base/errors.ts';
+import { conflict, failedPrecondition, SwarmError } from '../../../common/base/errors.ts';
 import type {
+  AwaitRoutesRequest,
+  AwaitRoutesResponse,
   UpdateRouteConfigRequest,
   UpdateRouteConfigResponse,
 } from '../../../proto/gen/swarm/routes.ts';
@@ -7,6 +9,8 @@ import { allOverrideWarnings } from '../../admission/routes/entry-ports.ts';
 import { type ControlContext, refuseStale, writeObject } from '../../admission/write.ts';
 import { entryNodes, patchRouteConfig, routeConfigOf } from '../../model/routes/config.ts';
 import { type EntryPortClash, entryPortClashes } from '../../model/routes/entry-ports.ts';
+import type { LoadBarrier } from '../../nodes/dispatcher/routes/load-barrier.ts';
+import { stackOwner } from '../../nodes/dispatcher/routes/route-table.ts';
 import type { ReadTx } from '../../store/types.ts';
 import {
   patchOf,
@@ -77,4 +81,19 @@ function noEntryNode({ constraints }: Pick<RouteSettings, 'constraints'>): strin
 
 function hasRoutes(tx: ReadTx): boolean {
   return tx.serviceTotals().routes > 0;
+}
+
+export interface LoadBarrierContext {
+  /** Absent unless this manager leads. */
+  readonly loadBarrier?: Pick<LoadBarrier, 'untilLoaded'> | undefined;
+}
+
+/** Reads the leader's memory, without a transaction. */
+export async function awaitRoutes(
+  { loadBarrier }: LoadBarrierContext,
+  { serviceId, stack }: AwaitRoutesRequest,
+): Promise<AwaitRoutesResponse> {
+  if (!loadBarrier)
+    throw new SwarmError('SWM_NOT_LEADER', 'only the leader knows what entry nodes have loaded');
+  return { lateNodeIds: await loadBarrier.untilLoaded(serviceId || stackOwner(stack)) };
 }

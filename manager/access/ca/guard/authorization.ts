@@ -4,7 +4,7 @@ import {
   type ServerInterceptingCallInterface,
   type ServerInterceptor,
 } from '@grpc/grpc-js';
-import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
+import { errorMessage, forbidden, SwarmError } from '../../../../common/base/errors.ts';
 import { removedFromSwarm } from '../../../../common/cluster/removed-node.ts';
 import { toServiceError } from '../../../../common/system/grpc/errors.ts';
 import { NodeRole } from '../../../../proto/gen/swarm/types.ts';
@@ -132,9 +132,8 @@ class Admission {
       await this.#components.nodeAccess
         .catchUp()
         .catch((error) => Promise.reject(undecided(error)));
-      const objection = this.#objection(metadata);
-      if (objection === undefined) this.#admit(metadata, proceed);
-      else this.#refuse(objection);
+      authorize(this.#components, this.#method, metadata, this.#peer);
+      this.#admit(metadata, proceed);
     } catch (error) {
       this.#refuse(error);
     }
@@ -231,7 +230,7 @@ function nodesBehind(
 }
 
 function denied(reason: string): SwarmError {
-  return new SwarmError('SWM_PERMISSION_DENIED', `Permission denied: ${reason}`);
+  return forbidden(`Permission denied: ${reason}`);
 }
 
 function cannotForward(): SwarmError {

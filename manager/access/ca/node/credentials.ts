@@ -9,7 +9,6 @@ import { withHandshakeTimeout, withServerName } from '../../../rpc/grpc-internal
 import { identityOfSubject, roleToOu, type Subject } from '../pki/identity.ts';
 import type { NodeFiles } from '../pki/state-files.ts';
 import { trustAnchors } from '../pki/trust-anchors.ts';
-import type { CertificateIdentity } from '../pki/types.ts';
 
 type CaListener = experimental.CaCertificateUpdateListener;
 type IdentityListener = experimental.IdentityCertificateUpdateListener;
@@ -92,8 +91,7 @@ export function createClientCredentials(
   wanted: WantedPeer,
 ): ChannelCredentials {
   const credentials = experimental.createCertificateProviderChannelCredentials(source, source, {
-    checkServerIdentity: (_host, peer) =>
-      checkPeer(identityOfSubject(peer.subject as Subject), wanted),
+    checkServerIdentity: (_host, peer) => checkPeer(peer, wanted),
   });
   return withServerName(credentials, roleToOu(wanted.role));
 }
@@ -102,20 +100,20 @@ export function createClientCredentials(
 export function anonymousCredentials(rootCaPem: string, clusterId = ''): ChannelCredentials {
   const wanted = { role: NodeRole.MANAGER, clusterId, nodeId: '' };
   const verified = grpcCredentials.createSsl(trustAnchors(rootCaPem), null, null, {
-    checkServerIdentity: (_host, peer) =>
-      checkPeer(identityOfSubject(peer.subject as Subject), wanted),
+    checkServerIdentity: (_host, peer) => checkPeer(peer, wanted),
   });
   return withServerName(verified, roleToOu(NodeRole.MANAGER));
 }
 
 /**
- * What is wrong with a server that shows `identity`, if anything. Nodes are known by their
+ * What is wrong with a server that shows `certificate`, if anything. Nodes are known by their
  * certificates, not by host names or addresses.
  */
 function checkPeer(
-  identity: CertificateIdentity | undefined,
+  certificate: { readonly subject: unknown },
   { role, clusterId, nodeId }: WantedPeer,
 ): Error | undefined {
+  const identity = identityOfSubject(certificate.subject as Subject);
   if (!identity) return new Error('the server did not present a swarm node certificate');
   if (identity.role !== role) {
     return new Error(

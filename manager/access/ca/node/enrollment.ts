@@ -2,7 +2,7 @@ import { connect } from 'node:tls';
 import { Client, credentials as grpcCredentials } from '@grpc/grpc-js';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { type Clock, sleep, type Timer } from '../../../../common/async/clock.ts';
-import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../../../common/base/errors.ts';
 import { shuffled } from '../../../../common/base/random.ts';
 import { splitPemBundle } from '../../../../common/formats/pem.ts';
 import { withoutBrackets } from '../../../../common/net/ip-port.ts';
@@ -131,12 +131,9 @@ function namedRoot(
   if (rootCaPem === '') throw notAManager(remote);
   if (certificateDigest(rootCaPem).equals(token.rootDigest)) return rootCaPem;
   const expected = token.rootDigest.toString('hex');
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  throw invalid(
     `remote CA does not match fingerprint. Expected: ${expected}`,
-    {
-      hint: `The join token is for a different cluster than the manager at ${remote}, or predates a rotation of its root CA.`,
-    },
+    `The join token is for a different cluster than the manager at ${remote}, or predates a rotation of its root CA.`,
   );
 }
 

@@ -1,7 +1,7 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import type { Client } from '@grpc/grpc-js';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../../common/base/errors.ts';
 import { FEATURE_LEVEL, VERSION } from '../../../../common/base/version.ts';
 import { INCOMPATIBLE_RELEASE, releaseName } from '../../../../common/cluster/feature-level.ts';
 import { NodeCAService } from '../../../../proto/gen/swarm/ca.ts';
@@ -95,11 +95,10 @@ async function fetchSeparately(
 }
 
 function incompatibleManager(client: Client): SwarmError {
-  return new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  return failedPrecondition(
     `this node (${VERSION}) cannot talk to the manager at ${targetOf(client)} or its leader ` +
       `(${releaseName(INCOMPATIBLE_RELEASE)}): their releases use different protocols`,
-    { hint: 'Upgrade all nodes of that swarm together.' },
+    'Upgrade all nodes of that swarm together.',
   );
 }
 

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../../common/base/errors.ts';
 
 /** Clocks may be this far apart before it is worth a warning. */
 export const SKEW_WARNING_MS = 120_000;
@@ -55,11 +55,10 @@ export function requireValid(
     : `valid from ${iso(notBefore)}`;
   const skew = formatDifference(ours - theirs);
   const relation = ours > theirs ? 'ahead of' : 'behind';
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     `${what} is ${range}, and the clock of this machine says ${iso(ours)}: ${off} too ${early ? 'early' : 'late'}. ` +
       `It is ${skew} ${relation} that of the manager at ${remote}, which says ${iso(theirs)}`,
-    { hint: 'Synchronize the clocks of both machines, for example with NTP, and join again.' },
+    'Synchronize the clocks of both machines, for example with NTP, and join again.',
   );
 }
 

@@ -3,6 +3,8 @@ import type { Clock } from '../../../../common/async/clock.ts';
 import { within } from '../../../../common/async/deadline.ts';
 import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
 import { normalizePem, splitPemBundle } from '../../../../common/formats/pem.ts';
+import type { Cluster } from '../../../../proto/gen/swarm/objects.ts';
+import { externalCasFor } from './cluster-root.ts';
 import { identityOfCertificate, roleToOu } from './identity.ts';
 import { hasSigned } from './issuer.ts';
 import { type CertificateProfile, nodeProfile } from './profile.ts';
@@ -33,6 +35,11 @@ export interface ExternalCaComponents {
   readonly tls: () => NodeFiles;
 }
 
+export interface SignerComponents {
+  readonly clock: Clock;
+  readonly external: ExternalCaComponents;
+}
+
 export interface ExternalCaInit {
   /** Of `…/api/v1/cfssl/sign`; tried in this order. */
   readonly urls: readonly string[];
@@ -47,15 +54,13 @@ export interface ExternalCaInit {
  * with the reason for each.
  */
 export class ExternalCa {
-  readonly #clock: Pick<Clock, 'setTimer'>;
-  readonly #components: ExternalCaComponents;
+  readonly #components: ExternalCaComponents & { readonly clock: Pick<Clock, 'setTimer'> };
   readonly #init: ExternalCaInit;
 
   constructor(
     components: ExternalCaComponents & { readonly clock: Pick<Clock, 'setTimer'> },
     init: ExternalCaInit,
   ) {
-    this.#clock = components.clock;
     this.#components = components;
     this.#init = init;
   }
@@ -122,7 +127,7 @@ export class ExternalCa {
 
   #post(url: string, request: unknown) {
     const late = () => new Error(`no answer within ${TIMEOUT_MS / 1000} s`);
-    return within(this.#clock, { ms: TIMEOUT_MS, late }, (signal) =>
+    return within(this.#components.clock, { ms: TIMEOUT_MS, late }, (signal) =>
       this.#components.post(url, request, this.#tls(), signal),
     );
   }
@@ -162,6 +167,16 @@ export class ExternalCa {
       `its certificate was issued by ${certificate.issuer}, and not signed by the swarm's root ${root.subject} (SHA-256 ${root.fingerprint256})`,
     );
   }
+}
+
+/** Undefined if `cluster` has no external CA for the root `rootPem`. */
+export function externalCaOf(
+  { clock, external }: SignerComponents,
+  cluster: Cluster,
+  rootPem: string,
+): ExternalCa | undefined {
+  const urls = externalCasFor(cluster, rootPem).map(({ url }) => url);
+  return urls.length > 0 ? new ExternalCa({ clock, ...external }, { urls, rootPem }) : undefined;
 }
 
 /** The answer of CFSSL: `{ success, result: { certificate }, errors: [{ code, message }] }`. */

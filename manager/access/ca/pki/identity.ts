@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import { NodeRole } from '../../../../proto/gen/swarm/types.ts';
 import type { CertificateIdentity } from './types.ts';
 
@@ -32,8 +32,7 @@ export function identityOfCertificate(pem: string): CertificateIdentity {
   const certificate = new X509Certificate(pem);
   const identity = identityOfSubject(certificate.toLegacyObject().subject as unknown as Subject);
   if (identity) return identity;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  throw invalid(
     `the certificate of ${JSON.stringify(certificate.subject)} is not a swarm node certificate`,
   );
 }

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from 'node:crypto';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import type { Random } from '../../../../common/base/random.ts';
 
 const PREFIX = 'SWMTKN-1-';
@@ -23,6 +23,13 @@ export function generateJoinToken(rootDigest: Uint8Array, random: Random): strin
   return `${PREFIX}${digest}-${secret}`;
 }
 
+/** The fields of a cluster's root that name its certificate: the hash, and new join tokens. */
+export function hashAndTokens(rootDigest: Buffer, random: Random) {
+  const token = () => generateJoinToken(rootDigest, random);
+  const joinTokens = { worker: token(), manager: token() };
+  return { caCertHash: `sha256:${rootDigest.toString('hex')}`, joinTokens };
+}
+
 /** Names the cluster, which is enough to repoint a member, and admits no new node. */
 export function tokenWithoutSecret(rootDigest: Uint8Array): string {
   return `${PREFIX}${toBase36(rootDigest).padStart(DIGEST_CHARS, '0')}-${'0'.repeat(SECRET_CHARS)}`;
@@ -33,9 +40,10 @@ export function parseJoinToken(token: string): JoinToken {
   const match = PATTERN.exec(token.trim());
   const digest = match && base36ToBigInt(match[1] as string);
   if (!match || digest === null || digest >= 1n << BigInt(DIGEST_BYTES * 8)) {
-    throw new SwarmError('SWM_INVALID_ARGUMENT', 'invalid join token', {
-      hint: 'A join token looks like SWMTKN-1-<50 characters>-<25 characters>; "swarmctl join-token worker" on a manager prints it.',
-    });
+    throw invalid(
+      'invalid join token',
+      'A join token looks like SWMTKN-1-<50 characters>-<25 characters>; "swarmctl join-token worker" on a manager prints it.',
+    );
   }
   const hex = digest.toString(16).padStart(DIGEST_BYTES * 2, '0');
   return { rootDigest: Buffer.from(hex, 'hex'), secret: match[2] as string };

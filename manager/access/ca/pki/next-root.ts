@@ -1,6 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../../../common/async/clock.ts';
 import {
   errorMessage,
   failedPrecondition,
@@ -12,17 +11,12 @@ import type { Cluster, RootCA, RootRotation } from '../../../../proto/gen/swarm/
 import type { CAConfig, ClusterSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeRole } from '../../../../proto/gen/swarm/types.ts';
 import { externalCasFor, signingRootOf } from './cluster-root.ts';
-import { ExternalCa, type ExternalCaComponents } from './external-ca.ts';
+import { externalCaOf, type SignerComponents } from './external-ca.ts';
 import { createRootCa, RootCa } from './root-ca.ts';
 import { anchorValidity } from './trust-anchors.ts';
 import { createCertificateRequest, importSigningKey, requestOfRoot } from './x509.ts';
 
 const MIN_ROOT_VALIDITY_MS = 365 * 24 * 3_600_000;
-
-export interface NextRootComponents {
-  readonly clock: Clock;
-  readonly external: ExternalCaComponents;
-}
 
 /**
  * The root of `cluster` once it has `spec`; undefined when that asks for nothing new. A new root
@@ -31,7 +25,7 @@ export interface NextRootComponents {
  * nobody could sign with it.
  */
 export async function nextRootCa(
-  components: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   spec: ClusterSpec,
 ): Promise<RootCA | undefined> {
@@ -60,7 +54,7 @@ export function requireCertificateOfKey({ signingCaCert, signingCaKey }: CAConfi
 }
 
 async function withRoot(
-  components: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   root: RootCa,
 ): Promise<RootCA> {
@@ -78,7 +72,7 @@ async function withRoot(
 
 /** A rotation from the current root, which every node trusts, whatever was under way. */
 async function begun(
-  components: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   next: RootCa,
 ): Promise<RootCA> {
@@ -91,14 +85,17 @@ async function begun(
 }
 
 async function crossSigned(
-  { clock, external }: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   next: RootCa,
 ): Promise<string> {
   const { caCert, caKey } = cluster.rootCa as RootCA;
   const rootPem = caCert.toString();
   if (caKey.length > 0) {
-    return new RootCa(rootPem, caKey.toString()).crossSign(next.certificatePem, clock.now());
+    return new RootCa(rootPem, caKey.toString()).crossSign(
+      next.certificatePem,
+      components.clock.now(),
+    );
   }
   if (next.keyPem === undefined) {
     throw failedPrecondition(
@@ -106,16 +103,15 @@ async function crossSigned(
       'Rotate to an internal root CA first with "swarmctl ca --rotate", then to the new external CA.',
     );
   }
-  const urls = externalCasFor(cluster, rootPem).map(({ url }) => url);
-  if (urls.length === 0) throw noExternalCa('current');
+  const ca = externalCaOf(components, cluster, rootPem);
+  if (!ca) throw noExternalCa('current');
   const csrPem = await requestOfRoot(next.certificatePem, next.keyPem);
-  const ca = new ExternalCa({ clock, ...external }, { urls, rootPem });
   return ca.crossSign(csrPem, next.certificatePem);
 }
 
 /** Throws like `nextRootCa`. */
 export async function checkedRoot(
-  components: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   { signingCaCert, signingCaKey }: CAConfig,
 ): Promise<RootCa> {
@@ -166,7 +162,7 @@ async function checkedKey(root: X509Certificate, keyPem: string): Promise<string
  * is asked even where the swarm has a key, so one that cannot sign would keep everybody out.
  */
 async function requireSigner(
-  components: NextRootComponents,
+  components: SignerComponents,
   before: Cluster,
   after: Cluster,
 ): Promise<void> {
@@ -180,17 +176,17 @@ async function requireSigner(
 
 /** Has an external CA sign for a key that is thrown away: nothing less shows that it can. */
 async function requireExternal(
-  { clock, external }: NextRootComponents,
+  components: SignerComponents,
   cluster: Cluster,
   { certificatePem: rootPem }: RootCa,
   which: 'current' | 'next' | 'desired',
 ): Promise<void> {
-  const urls = externalCasFor(cluster, rootPem).map(({ url }) => url);
-  if (urls.length === 0) throw noExternalCa(which);
+  const ca = externalCaOf(components, cluster, rootPem);
+  if (!ca) throw noExternalCa(which);
   const { csrPem } = await createCertificateRequest();
   const identity = { nodeId: 'probe', role: NodeRole.WORKER, clusterId: cluster.id };
   try {
-    await new ExternalCa({ clock, ...external }, { urls, rootPem }).issue(csrPem, identity);
+    await ca.issue(csrPem, identity);
   } catch (error) {
     throw noExternalCa(which, errorMessage(error));
   }

@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, invalid, SwarmError } from '../../../../common/base/errors.ts';
 import { splitPemBundle } from '../../../../common/formats/pem.ts';
 import type { Validity } from './clock-skew.ts';
 import { hasSigned } from './issuer.ts';
@@ -45,7 +45,7 @@ export class RootCa {
   /** Throws SWM_INVALID_ARGUMENT when `certificatePem` holds no certificate. */
   constructor(certificatePem: string, keyPem?: string) {
     if (splitPemBundle(certificatePem).length === 0) {
-      throw new SwarmError('SWM_INVALID_ARGUMENT', 'no certificate in the root CA bundle');
+      throw invalid('no certificate in the root CA bundle');
     }
     this.certificatePem = certificatePem;
     this.#keyPem = keyPem;
@@ -154,8 +154,7 @@ export class RootCa {
   #loadSigner() {
     const keyPem = this.#keyPem;
     if (!keyPem) {
-      throw new SwarmError(
-        'SWM_FAILED_PRECONDITION',
+      throw failedPrecondition(
         'this node does not have the root CA key and cannot sign certificates',
       );
     }

@@ -1,13 +1,13 @@
 import type { Clock } from '../../../../common/async/clock.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../../common/base/errors.ts';
 import { newId } from '../../../../common/base/ids.ts';
 import type { Random } from '../../../../common/base/random.ts';
 import { requireManagerLevel } from '../../../../common/cluster/feature-level.ts';
 import { removedFromSwarm } from '../../../../common/cluster/removed-node.ts';
-import type { Logger } from '../../../../common/log/logger.ts';
 import { unaryHandler } from '../../../../common/system/grpc/stream.ts';
 import type {
   CAServer,
+  GetUnlockKeyResponse,
   IssueNodeCertificateRequest,
   IssueNodeCertificateResponse,
   NodeCAServer,
@@ -16,21 +16,18 @@ import type {
 import { type Cluster, Node } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability, NodeSpec_Membership } from '../../../../proto/gen/swarm/specs.ts';
 import { type Certificate, IssuanceState, NodeRole } from '../../../../proto/gen/swarm/types.ts';
+import type { ControllerComponents } from '../../../controller/controller.ts';
 import type { ReadTx, Store } from '../../../store/types.ts';
 import { type Caller, callerOf, findCaller } from '../guard/caller.ts';
 import { unlockKeyOf } from '../keys/unlock-key.ts';
 import { signingRootOf, trustBundleOf } from '../pki/cluster-root.ts';
-import type { ExternalCaComponents } from '../pki/external-ca.ts';
+import type { SignerComponents } from '../pki/external-ca.ts';
 import { constantTimeEqual } from '../pki/join-token.ts';
 import { authenticateRenewal, requireRenewable } from './expired-certificate.ts';
 import { NodeSigner } from './node-signer.ts';
 
-export interface CertificateAuthorityComponents {
-  readonly store: Store;
-  readonly clock: Clock;
+export interface CertificateAuthorityComponents extends ControllerComponents, SignerComponents {
   readonly random: Random;
-  readonly logger: Logger;
-  readonly external: ExternalCaComponents;
 }
 
 const AVAILABILITIES: ReadonlySet<NodeSpec_Availability> = new Set([
@@ -98,20 +95,17 @@ export class CertificateAuthority {
   }
 
   /** What a new manager locks its files with; empty while managers are not locked. */
-  unlockKey(): { readonly key: Uint8Array; readonly version: number } {
+  unlockKey(): GetUnlockKeyResponse {
     const cluster = this.#cluster();
-    return {
-      key: unlockKeyOf(cluster) ?? new Uint8Array(),
-      version: cluster.meta?.version?.index ?? 0,
-    };
+    const version = { index: cluster.meta?.version?.index ?? 0 };
+    return { unlockKey: Buffer.from(unlockKeyOf(cluster) ?? []), version };
   }
 
   async #admit(request: IssueNodeCertificateRequest, token: string): Promise<Node> {
     const { store, random, logger } = this.#components;
     const role = roleOfToken(this.#cluster(), token);
     if (!AVAILABILITIES.has(request.availability)) {
-      const message = `unknown availability ${request.availability}`;
-      throw new SwarmError('SWM_INVALID_ARGUMENT', message);
+      throw invalid(`unknown availability ${request.availability}`);
     }
     if (role === NodeRole.MANAGER) {
       requireManagerLevel('this node', request.featureLevel, this.#cluster().requiredFeatureLevel);
@@ -125,7 +119,7 @@ export class CertificateAuthority {
       // And the same question answered that was asked before.
       const known = admittedIn(tx, request.csr, role);
       if (known) return known;
-      const node = newNode(nodeId, certificate, request);
+      const node = newNode(nodeId, certificate, request.availability);
       tx.create('node', node);
       return node;
     });
@@ -186,10 +180,7 @@ export function caService(components: CaServiceComponents): CAServer {
       certificate: Buffer.from(await components.rootCaPem()),
       unixTimeMs: Math.round(components.clock.now()),
     })),
-    getUnlockKey: unaryHandler(async () => {
-      const { key, version } = components.authority().unlockKey();
-      return { unlockKey: Buffer.from(key), version: { index: version } };
-    }),
+    getUnlockKey: unaryHandler(async () => components.authority().unlockKey()),
   };
 }
 
@@ -276,7 +267,11 @@ function admittedIn(tx: ReadTx, csr: Buffer, role: NodeRole): Node | undefined {
   return undefined;
 }
 
-function newNode(id: string, certificate: Certificate, request: IssueNodeCertificateRequest): Node {
+export function newNode(
+  id: string,
+  certificate: Certificate,
+  availability: NodeSpec_Availability,
+): Node {
   const { role } = certificate;
   return Node.fromPartial({
     id,
@@ -284,7 +279,7 @@ function newNode(id: string, certificate: Certificate, request: IssueNodeCertifi
       annotations: {},
       desiredRole: role,
       membership: NodeSpec_Membership.ACCEPTED,
-      availability: request.availability,
+      availability,
     },
     role,
     certificate,
@@ -293,9 +288,8 @@ function newNode(id: string, certificate: Certificate, request: IssueNodeCertifi
 }
 
 function tokenNeeded(): SwarmError {
-  return new SwarmError(
-    'SWM_INVALID_ARGUMENT',
+  return invalid(
     'A valid join token is necessary to join this cluster',
-    { hint: 'Print the current token with "swarmctl join-token worker" on a manager.' },
+    'Print the current token with "swarmctl join-token worker" on a manager.',
   );
 }

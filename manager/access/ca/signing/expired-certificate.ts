@@ -1,5 +1,5 @@
 import { sign, verify, X509Certificate } from 'node:crypto';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { forbidden, SwarmError } from '../../../../common/base/errors.ts';
 import type { RenewExpiredCertificateRequest } from '../../../../proto/gen/swarm/ca.ts';
 import type { Cluster, Node } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeRole, NodeState } from '../../../../proto/gen/swarm/types.ts';
@@ -36,8 +36,7 @@ export function authenticateRenewal(
 ): string {
   const nodeId = provenNodeId(request, cluster);
   if (nodeId !== undefined) return nodeId;
-  throw new SwarmError(
-    'SWM_PERMISSION_DENIED',
+  throw forbidden(
     'the certificate was not issued by the current root CA of this swarm, or the request is not signed with its key',
   );
 }
@@ -50,8 +49,7 @@ export function authenticateRenewal(
 export function requireRenewable(certificatePem: string, node: Node, now: number): void {
   const { notBefore } = validityOf(certificatePem);
   if (isPastGrace(certificatePem, node, now)) {
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
+    throw forbidden(
       `the certificate of node ${node.id} expired more than ${RENEWAL_GRACE_MS / DAY_MS} days ago, which is the grace period for renewal`,
     );
   }
@@ -62,10 +60,9 @@ export function requireRenewable(certificatePem: string, node: Node, now: number
     node.role === NodeRole.MANAGER &&
     identityOfCertificate(certificatePem).role !== NodeRole.MANAGER;
   if (isPromoted && latestValidity.notBefore > notBefore) {
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
+    throw forbidden(
       `node ${node.id} is a manager, and this worker certificate is not its latest`,
-      { hint: 'Demote the node, and promote it again once it is ready.' },
+      'Demote the node, and promote it again once it is ready.',
     );
   }
   // A node without a description has never registered.

@@ -1,4 +1,4 @@
-import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
+import { errorMessage, failedPrecondition } from '../../../../common/base/errors.ts';
 import { VERSION } from '../../../../common/base/version.ts';
 import { INCOMPATIBLE_RELEASE, releaseName } from '../../../../common/cluster/feature-level.ts';
 import type { Logger } from '../../../../common/log/logger.ts';
@@ -28,11 +28,10 @@ export function refuseIncompatibleNode(
       logger.warn({ nodeId, err: errorMessage(error) }, 'failed to remove a refused node');
     });
     // The caller has no certificate, and is not told the names of nodes.
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       `this node (${releaseName(INCOMPATIBLE_RELEASE)}) cannot talk to the manager that it called ` +
         `(${VERSION}): their releases use different protocols`,
-      { hint: 'Upgrade swarmd on this node.' },
+      'Upgrade swarmd on this node.',
     );
   });
 }

@@ -1,26 +1,20 @@
-import type { Clock } from '../../../../common/async/clock.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { failedPrecondition, type SwarmError } from '../../../../common/base/errors.ts';
 import { durationMs } from '../../../../common/formats/duration.ts';
 import type { Cluster } from '../../../../proto/gen/swarm/objects.ts';
 import type { Validity } from '../pki/clock-skew.ts';
-import { externalCasFor, type SigningRoot, signingRootOf } from '../pki/cluster-root.ts';
-import { ExternalCa, type ExternalCaComponents } from '../pki/external-ca.ts';
+import { type SigningRoot, signingRootOf } from '../pki/cluster-root.ts';
+import { externalCaOf, type SignerComponents } from '../pki/external-ca.ts';
 import type { CertificateProfile } from '../pki/profile.ts';
 import { DEFAULT_CERTIFICATE_VALIDITY_MS, parseRequest, RootCa } from '../pki/root-ca.ts';
 import type { CertificateIdentity } from '../pki/types.ts';
 
-export interface NodeSignerComponents {
-  readonly clock: Clock;
-  readonly external: ExternalCaComponents;
-}
-
 /** Signs certificates with what a cluster object says: a key in it, or an external CA. */
 export class NodeSigner {
-  readonly #components: NodeSignerComponents;
+  readonly #components: SignerComponents;
   /** Kept, since a key is slow to import. */
   #rootCa: RootCa | undefined;
 
-  constructor(components: NodeSignerComponents) {
+  constructor(components: SignerComponents) {
     this.#components = components;
   }
 
@@ -36,19 +30,18 @@ export class NodeSigner {
     covering?: Validity,
   ): Promise<string> {
     const root = signingRootOf(cluster.rootCa);
-    const external = externalCasFor(cluster, root.certificatePem);
+    const external = externalCaOf(this.#components, cluster, root.certificatePem);
     // The local root checks the request itself.
-    if (external.length > 0) await parseRequest(csrPem);
-    const certificatePem =
-      external.length > 0
-        ? await this.#externalCa(external, root).issue(csrPem, identity)
-        : await this.#load(root).issue({
-            csrPem,
-            identity,
-            covering,
-            validityMs: validityMsOf(cluster),
-            now: this.#components.clock.now(),
-          });
+    if (external) await parseRequest(csrPem);
+    const certificatePem = external
+      ? await external.issue(csrPem, identity)
+      : await this.#load(root).issue({
+          csrPem,
+          identity,
+          covering,
+          validityMs: validityMsOf(cluster),
+          now: this.#components.clock.now(),
+        });
     return certificatePem + root.intermediatePem;
   }
 
@@ -60,20 +53,13 @@ export class NodeSigner {
     validityMs: number = validityMsOf(cluster),
   ): Promise<string> {
     const root = signingRootOf(cluster.rootCa);
-    const external = externalCasFor(cluster, root.certificatePem);
+    const external = externalCaOf(this.#components, cluster, root.certificatePem);
     await parseRequest(csrPem);
     const now = this.#components.clock.now();
-    const certificatePem =
-      external.length > 0
-        ? await this.#externalCa(external, root).issueProfile(csrPem, profile)
-        : await this.#load(root).issueProfile(profile, { csrPem, validityMs, now });
+    const certificatePem = external
+      ? await external.issueProfile(csrPem, profile)
+      : await this.#load(root).issueProfile(profile, { csrPem, validityMs, now });
     return certificatePem + root.intermediatePem;
-  }
-
-  #externalCa(external: readonly { readonly url: string }[], root: SigningRoot): ExternalCa {
-    const init = { urls: external.map(({ url }) => url), rootPem: root.certificatePem };
-    const { clock, external: access } = this.#components;
-    return new ExternalCa({ clock, ...access }, init);
   }
 
   #load({ certificatePem, keyPem }: SigningRoot): RootCa {
@@ -92,9 +78,8 @@ function validityMsOf({ spec }: Cluster): number {
 }
 
 function noSigner(): SwarmError {
-  return new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  return failedPrecondition(
     'the swarm has neither the key of its root CA nor an external CA that signs for it',
-    { hint: 'Specify one with "swarmctl swarm update --external-ca protocol=cfssl,url=…".' },
+    'Specify one with "swarmctl swarm update --external-ca protocol=cfssl,url=…".',
   );
 }

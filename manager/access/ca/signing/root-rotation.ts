@@ -3,7 +3,7 @@ import type { Node, RootCA } from '../../../../proto/gen/swarm/objects.ts';
 import { Certificate, IssuanceState, NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { wantedIssuer } from '../pki/cluster-root.ts';
 import { sameIssuer } from '../pki/issuer.ts';
-import { generateJoinToken } from '../pki/join-token.ts';
+import { hashAndTokens } from '../pki/join-token.ts';
 import { certificateDigest } from '../pki/root-ca.ts';
 
 export interface RotationStep {
@@ -66,11 +66,7 @@ export function finishedRotation(rootCa: RootCA, random: Random): RootCA {
     ...rootCa,
     caCert: rootRotation.caCert,
     caKey: rootRotation.caKey,
-    caCertHash: `sha256:${digest.toString('hex')}`,
-    joinTokens: {
-      worker: generateJoinToken(digest, random),
-      manager: generateJoinToken(digest, random),
-    },
+    ...hashAndTokens(digest, random),
     rootRotation: undefined,
   };
 }

@@ -34,7 +34,6 @@ export interface RootRotatorComponents extends ControllerComponents {
 export class RootRotator implements Controller {
   readonly name = 'root-rotation';
   readonly #components: RootRotatorComponents;
-  readonly #clusterId: string;
   /** When a node was told, in milliseconds of the monotonic clock. */
   readonly #told = new Map<string, number>();
   #toldFor = '';
@@ -43,7 +42,6 @@ export class RootRotator implements Controller {
 
   constructor(components: RootRotatorComponents) {
     this.#components = components;
-    this.#clusterId = components.clusterId;
   }
 
   initialKeys(): Key[] {
@@ -53,7 +51,7 @@ export class RootRotator implements Controller {
   /** Each pass reads all nodes, so without a node to wait for only a stale one starts it. */
   keysOf({ kind, object }: StoreChange, tx: ReadTx): Key[] {
     if (kind !== 'node') return kind === 'cluster' ? [CLUSTER] : [];
-    const rootCa = tx.get('cluster', this.#clusterId)?.rootCa;
+    const rootCa = tx.get('cluster', this.#components.clusterId)?.rootCa;
     return this.#isWaiting || (rootCa && staleUnder(rootCa)(object)) ? [CLUSTER] : [];
   }
 
@@ -67,7 +65,7 @@ export class RootRotator implements Controller {
   }
 
   #look(tx: ReadTx): RotationStep | undefined {
-    const rootCa = tx.get('cluster', this.#clusterId)?.rootCa;
+    const rootCa = tx.get('cluster', this.#components.clusterId)?.rootCa;
     const now = this.#components.clock.monotonic();
     this.#forgetOtherRoots(signingRootOf(rootCa).certificatePem);
     return (
@@ -102,7 +100,7 @@ export class RootRotator implements Controller {
   async #finish(): Promise<void> {
     const { store, random, logger } = this.#components;
     const hash = await store.update((tx) => {
-      const cluster = tx.get('cluster', this.#clusterId);
+      const cluster = tx.get('cluster', this.#components.clusterId);
       // Somebody may have joined, or begun another rotation, since.
       if (!cluster?.rootCa || !this.#look(tx)?.finished) return undefined;
       const rootCa = finishedRotation(cluster.rootCa, random);
