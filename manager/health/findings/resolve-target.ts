@@ -1,5 +1,5 @@
 import { OBJECT_TYPES, type ObjectType } from '../../../common/api/health/findings.ts';
-import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { resolveObject } from '../../model/resolve.ts';
 import { isRunnable } from '../../model/tasks/tasks.ts';
@@ -42,9 +42,10 @@ export function resolveTarget(tx: ReadTx, ref: string, only?: ObjectType): Targe
     throw new SwarmError('SWM_NOT_FOUND', `no such ${only ?? 'service, task or node'}: ${ref}`);
   }
   if (!other) return target;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `${ref} is a ${target.type} and a ${other.type}`, {
-    hint: `Choose one with --type ${target.type} or --type ${other.type}.`,
-  });
+  throw invalid(
+    `${ref} is a ${target.type} and a ${other.type}`,
+    `Choose one with --type ${target.type} or --type ${other.type}.`,
+  );
 }
 
 function isStack(tx: ReadTx, name: string): boolean {

@@ -2,25 +2,23 @@ import { backoffMs } from '../../../../common/async/backoff.ts';
 import { newId } from '../../../../common/base/ids.ts';
 import type { Random } from '../../../../common/base/random.ts';
 import { ALERT_LIMITS } from '../../../../common/limits/alerts.ts';
-import type { Logger } from '../../../../common/log/logger.ts';
 import type { WebhookBatch } from '../../../../proto/gen/swarm/alerts.ts';
 import {
   type Attempt,
   type Controller,
+  type ControllerComponents,
   type Key,
   keysFor,
 } from '../../../controller/controller.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../../model/nodes/cluster-level.ts';
-import type { ReadTx, Store, StoreChange, WriteTx } from '../../../store/types.ts';
+import type { ReadTx, StoreChange, WriteTx } from '../../../store/types.ts';
 import { describeTransition, undelivered } from '../outbox.ts';
 import { type DeliveryComponents, deliver } from './deliver.ts';
 import { alertNotification } from './notification.ts';
 import { type BatchOutcome, DELIVERY_BACKOFF, outcomeOf } from './retry-policy.ts';
 
-export interface WebhookNotifierComponents extends DeliveryComponents {
-  readonly store: Store;
+export interface WebhookNotifierComponents extends ControllerComponents, DeliveryComponents {
   readonly random: Random;
-  readonly logger: Logger;
   readonly clusterId: string;
 }
 

@@ -10,23 +10,19 @@ import {
   volumeBackupProblems,
 } from '../../../data/backups/problems.ts';
 import { namesOf } from '../../../data/backups/records.ts';
-import { usesOf } from '../../../model/volumes/claims.ts';
 import { snapshotGroup } from '../../../model/volumes/copies/snapshot-group.ts';
 import { serviceVolumes } from '../../../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import type { Context } from '../context.ts';
 import { SWARM, serviceRef } from '../describe.ts';
+import { isOwnedBy, isUnused } from './copy-findings.ts';
 
 export function serviceBackupFindings({ tx, now }: Context, service: Service): Finding[] {
   if (tx.count('protection') + tx.count('backupRun') === 0 || serviceVolumes(service).length === 0)
     return [];
   const object = serviceRef(service);
   const volumes = backedUpVolumes(tx)
-    .filter((volume) =>
-      tx
-        .find('claim', { volume })
-        .some(({ owners }) => owners.some((one) => one.service === object.name)),
-    )
+    .filter((volume) => isOwnedBy(tx, volume, object.name))
     .flatMap((volume) => snapshotGroup(tx, volume)?.volumes ?? volume);
   return [...new Set(volumes)].flatMap((volume) =>
     toFindings(volumeBackupProblems(tx, volume), object, now),
@@ -39,8 +35,7 @@ export function* swarmBackupFindings(tx: ReadTx, now: number): Steps<Finding[]> 
     targetBackupProblems(tx, target),
   );
   for (const volume of backedUpVolumes(tx)) {
-    if (tx.find('claim', { volume }).every((claim) => usesOf(tx, claim).length === 0))
-      problems.push(...volumeBackupProblems(tx, volume));
+    if (isUnused(tx, volume)) problems.push(...volumeBackupProblems(tx, volume));
     yield;
   }
   return toFindings(problems, SWARM, now);

@@ -37,9 +37,8 @@ const WHY_KEPT: Readonly<Record<number, string>> = {
 export function serviceCopyFindings({ tx }: Context, service: Service): Finding[] {
   if (serviceVolumes(service).length === 0) return [];
   const object = serviceRef(service);
-  const isOwn = ({ owners }: VolumeClaim) => owners.some((owner) => owner.service === object.name);
   return volumesWithCopies(tx)
-    .filter((volume) => tx.find('claim', { volume }).some(isOwn))
+    .filter((volume) => isOwnedBy(tx, volume, object.name))
     .flatMap((volume) => copyProblems(tx, volume))
     .map((problem) => ({ ...problem, object }));
 }
@@ -47,9 +46,19 @@ export function serviceCopyFindings({ tx }: Context, service: Service): Finding[
 /** Of the volumes that no service would report. */
 export function unusedCopyFindings({ tx }: Context): Finding[] {
   return volumesWithCopies(tx)
-    .filter((volume) => tx.find('claim', { volume }).every((one) => usesOf(tx, one).length === 0))
+    .filter((volume) => isUnused(tx, volume))
     .flatMap((volume) => copyProblems(tx, volume))
     .map((problem) => ({ ...problem, object: SWARM }));
+}
+
+/** Whether a slot of the service named `service` owns a copy of the volume. */
+export function isOwnedBy(tx: ReadTx, volume: string, service: string): boolean {
+  const claims = tx.find('claim', { volume });
+  return claims.some(({ owners }) => owners.some((owner) => owner.service === service));
+}
+
+export function isUnused(tx: ReadTx, volume: string): boolean {
+  return tx.find('claim', { volume }).every((claim) => usesOf(tx, claim).length === 0);
 }
 
 /** The volumes that have a policy, or a kept or superseded copy. */

@@ -3,11 +3,10 @@
 import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import { PAUSE_EXCEEDED } from '../../../../common/data/backups/snapshot.ts';
 import { formatDuration } from '../../../../common/formats/duration.ts';
-import type { Service, VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
+import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { StandbyStatus } from '../../../../proto/gen/swarm/protection.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { isDown } from '../../../model/nodes/nodes.ts';
-import { usesOf } from '../../../model/volumes/claims.ts';
 import { membersOf } from '../../../model/volumes/copies/snapshot-group.ts';
 import {
   runningPromotion,
@@ -23,6 +22,7 @@ import type { ReadTx } from '../../../store/types.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { SWARM, serviceRef, timestamp } from '../describe.ts';
+import { isOwnedBy, isUnused } from './copy-findings.ts';
 
 type Moment = Pick<Context, 'tx' | 'now'>;
 export type StandbyProblem = Omit<Condition, 'object'>;
@@ -30,34 +30,26 @@ export type StandbyProblem = Omit<Condition, 'object'>;
 export function serviceStandbyFindings(context: Moment, service: Service): Finding[] {
   if (context.tx.count('protection') === 0 || serviceVolumes(service).length === 0) return [];
   const object = serviceRef(service);
-  return findings(context, object, (claims) =>
-    claims.some(({ owners }) => owners.some((owner) => owner.service === object.name)),
-  );
+  return findings(context, object, (volume) => isOwnedBy(context.tx, volume, object.name));
 }
 
 export function nodeStandbyFindings(context: Moment, node: ObjectRef): Finding[] {
-  return findings(
-    context,
-    node,
-    (_, volume) => homeOf(context.tx, volume).claim?.nodeId === node.id,
-  );
+  return findings(context, node, (volume) => homeOf(context.tx, volume).claim?.nodeId === node.id);
 }
 
 /** Of the volumes that no service would report. */
 export function unusedStandbyFindings(context: Moment): Finding[] {
-  return findings(context, SWARM, (claims) =>
-    claims.every((one) => usesOf(context.tx, one).length === 0),
-  );
+  return findings(context, SWARM, (volume) => isUnused(context.tx, volume));
 }
 
 function findings(
   context: Moment,
   object: ObjectRef,
-  selects: (claims: readonly VolumeClaim[], volume: string) => boolean,
+  selects: (volume: string) => boolean,
 ): Finding[] {
   const { tx } = context;
   const leads = [...tx.all('protection')]
-    .filter(({ id, standby }) => standby && selects(tx.find('claim', { volume: id }), id))
+    .filter(({ id, standby }) => standby && selects(id))
     .flatMap(({ id }) => reportedGroup(tx, id).slice(0, 1));
   return [...new Set(leads)]
     .flatMap((volume) => standbyProblems(context, volume))

@@ -9,7 +9,6 @@ import { stateOf } from '../../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../../model/thresholds.ts';
 import { stackOf } from '../../../store/index-keys.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';
-import { badResponsesCause } from '../routes/bad-responses.ts';
 import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
 
 /** Why a task ended by itself. */
@@ -128,7 +127,14 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       advice: awaitedPortAdvice(task, service),
     };
   }
-  if (reason === TaskReason.BAD_RESPONSES) return badResponsesCause(error, name);
+  if (reason === TaskReason.BAD_RESPONSES) {
+    return {
+      kind: 'bad-responses',
+      text: 'failed the check of its responses',
+      details: [error],
+      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise --update-response-timeout; 0 turns the check off.`,
+    };
+  }
   if (reason === TaskReason.UNHEALTHY) {
     return {
       kind: 'unhealthy',

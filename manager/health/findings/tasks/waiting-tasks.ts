@@ -14,7 +14,6 @@ import { volumeAffinity } from '../../../workloads/scheduler/volume-affinity.ts'
 import type { Context } from '../context.ts';
 import { splitRemedy, stateName } from '../describe.ts';
 import { withRelease } from '../last-resort.ts';
-import { AWAITING_RESPONSE } from '../routes/bad-responses.ts';
 import { awaitedPortAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
@@ -36,13 +35,15 @@ export function unplacedProblem(context: Context, task: Task): SlotProblem {
           : 'Free addresses on the network, or use one with a larger subnet.',
     };
   }
+  const waitFor = (reason: string, kind: 'volume-held' | 'volume-unavailable'): SlotProblem => {
+    const { problem, advice } = splitRemedy(reason);
+    const severity = kind === 'volume-held' ? 'warning' : 'error';
+    return { ...base, kind, severity, text: `must wait: ${problem}`, advice };
+  };
   const restore = restoresOfTask(tx, task).find(({ copies }) => copies.length === 0);
   if (restore) {
-    const { problem, advice } = splitRemedy(awaitingRestore(restore));
-    const wait = { ...base, text: `must wait: ${problem}`, advice };
-    return restore.run.error
-      ? { ...wait, kind: 'volume-unavailable' }
-      : { ...wait, kind: 'volume-held', severity: 'warning' };
+    const kind = restore.run.error ? 'volume-unavailable' : 'volume-held';
+    return waitFor(awaitingRestore(restore), kind);
   }
   const { obstacle, pins } = volumeAffinity(tx, task);
   const [pin] = pins;
@@ -56,20 +57,10 @@ export function unplacedProblem(context: Context, task: Task): SlotProblem {
       advice: 'The wait ends by itself when that is over.',
     };
   }
-  if (obstacle && obstacle === jobObstacle(tx, task)) {
-    const { problem, advice } = splitRemedy(obstacle);
-    const text = `must wait: ${problem}`;
-    return { ...base, kind: 'volume-held', severity: 'warning', text, advice };
-  }
+  if (obstacle && obstacle === jobObstacle(tx, task)) return waitFor(obstacle, 'volume-held');
   if (obstacle || (pin && ![TaskReason.NO_NODE, TaskReason.NO_ADDRESS].includes(reasonOf(task)))) {
-    const { problem, advice } = splitRemedy(obstacle ?? error);
-    const text = `must wait: ${problem}`;
-    return {
-      ...base,
-      kind: 'volume-unavailable',
-      text,
-      advice: withRelease(context, task, advice),
-    };
+    const wait = waitFor(obstacle ?? error, 'volume-unavailable');
+    return { ...wait, advice: withRelease(context, task, wait.advice) };
   }
   // The details and the advice are computed once for all such tasks of a service.
   const problem = { ...base, kind: 'unschedulable', advice: '' } as const;
@@ -117,7 +108,12 @@ function startPhase(task: Task): { text: string; advice: string } {
       advice: 'If this makes no progress, check that the node reaches the registry.',
     };
   }
-  if (reasonOf(task) === TaskReason.AWAITING_RESPONSE) return AWAITING_RESPONSE;
+  if (reasonOf(task) === TaskReason.AWAITING_RESPONSE) {
+    return {
+      text: 'waiting until it answers its routes as well as the old version',
+      advice: 'Read its logs. --update-response-timeout sets how long it may take.',
+    };
+  }
   if (state === TaskState.STARTING) {
     const spec = task.endpoint?.spec;
     const container = task.status?.container?.containerId.slice(0, 12);
