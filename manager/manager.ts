@@ -38,7 +38,7 @@ import { LeaderCalls } from './server/control/leader-calls.ts';
 import { LeaderLink } from './server/control/leader-link.ts';
 import { routedControl } from './server/control/routing.ts';
 import { leaderLogs } from './server/leader-logs.ts';
-import { createManagerServer } from './server/manager-server.ts';
+import { createManagerServer } from './server/manager-services.ts';
 import type { ControlApi, OperationContext } from './server/operations.ts';
 import { authorizeForOlderLeader, guardOlderLeader, leaderControl } from './server/operations.ts';
 import { kinds } from './store/kinds.ts';

@@ -11,11 +11,17 @@ import { LogBrokerService, LogsService } from '../../proto/gen/swarm/logs.ts';
 import { RaftMembershipServiceService, RaftService } from '../../proto/gen/swarm/raft.ts';
 import { NodeRole } from '../../proto/gen/swarm/types.ts';
 import {
+  AnonymousRateLimit,
+  authorizationInterceptor,
   type Caller,
   callerOf,
   caService,
   checkJoinHandler,
+  type NodeAccessSource,
+  nodeAccessIn,
   nodeCaService,
+  OpenCalls,
+  onAccessRevoked,
   refuseIncompatibleNode,
   trustBundleOf,
 } from '../access/ca/index.ts';
@@ -29,12 +35,12 @@ import type { LeaderComponents } from '../leader/components.ts';
 import type { LeaderRole } from '../leader/leader-role.ts';
 import { waitForNextLeader } from '../leader/leader-wait.ts';
 import { dispatcherService } from '../nodes/dispatcher/service.ts';
-import type { RpcListener, RpcServerComponents } from '../rpc/rpc-server.ts';
+import { type RpcListener, RpcServer, type RpcServerComponents } from '../rpc/rpc-server.ts';
 import type { RequestId, Store } from '../store/types.ts';
 import { logBrokerService, logsService } from '../workloads/logbroker/service.ts';
 import { resourceAllocatorService } from '../workloads/networks/attachments.ts';
 import { type AcceptApiTunnel, apiTunnelService } from './api-tunnel.ts';
-import type { CatchUp } from './catch-up.ts';
+import { CatchUp } from './catch-up.ts';
 import { controlService } from './control/service.ts';
 import { type LeaderProxyComponents, leaderProxy } from './leader-proxy.ts';
 import type { ControlApi, OperationContext } from './operations.ts';
@@ -69,6 +75,33 @@ export interface ManagerServicesComponents extends ServerComponents, LeaderProxy
 
 /** The wait for a leader has an end of its own. */
 const NEVER = new AbortController().signal;
+
+/**
+ * What listens on port 2377. Each call is authorized by what the store says of its caller, and ends
+ * when that says otherwise.
+ */
+export function createManagerServer(
+  components: Omit<ManagerServicesComponents, 'server' | 'catchUp'>,
+): RpcListener {
+  const { clock, store, securityConfig: security, identity, createServer } = components;
+  const catchUp = new CatchUp(components);
+  const nodeAccess: NodeAccessSource = {
+    of: (nodeId) => store.view((tx) => nodeAccessIn(tx, identity().clusterId, nodeId)),
+    certificateOf: (nodeId) =>
+      store.view((tx) => tx.get('node', nodeId)?.certificate?.certificate.toString() ?? ''),
+    catchUp: () => catchUp.run(),
+  };
+  const openCalls = new OpenCalls();
+  onAccessRevoked(store, () => openCalls.review());
+  const anonymousRateLimit = new AnonymousRateLimit(clock);
+  const interceptors = [
+    authorizationInterceptor({ identity, nodeAccess, openCalls, anonymousRateLimit }),
+  ];
+  const init = { clock, security, interceptors };
+  const server = createServer?.(init) ?? new RpcServer(init);
+  addManagerServices({ ...components, server, catchUp });
+  return server;
+}
 
 /** Everything that port 2377 serves. What only the leader can do is passed on to it. */
 export function addManagerServices(components: ManagerServicesComponents): void {

@@ -1,13 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { sleep } from '../../../common/async/clock.ts';
 import type { Startable } from '../../../common/async/startable.ts';
-import type { Pacing } from '../../../common/async/time-slices.ts';
-import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { clonedNode } from '../../../common/cluster/cloned-node.ts';
 import { msToDuration } from '../../../common/formats/duration.ts';
-import type { Logger } from '../../../common/log/logger.ts';
 import { hostOf } from '../../../common/net/ip-port.ts';
 import type {
   AssignmentsMessage,
@@ -23,9 +21,10 @@ import type {
 import type { Node } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../proto/gen/swarm/types.ts';
 import type { ConsensusApi } from '../../consensus/types.ts';
+import type { ControllerComponents } from '../../controller/controller.ts';
 import { reserveNodesOf } from '../../model/services/wake-reserve.ts';
 import { forgetVolume } from '../../model/volumes/claim-lifecycle.ts';
-import type { Commit, Store, StoreChange } from '../../store/types.ts';
+import type { Commit, StoreChange } from '../../store/types.ts';
 import type { SampleFeed } from '../../workloads/samples/sample-feed.ts';
 import { judgeClaim } from './address-claims.ts';
 import { belongsTo, handedOverTasks } from './assignments/assignment-set.ts';
@@ -72,11 +71,9 @@ export interface Caller {
   readonly addr: string;
 }
 
-export interface DispatcherComponents extends Pacing {
-  readonly store: Store;
+export interface DispatcherComponents extends ControllerComponents {
   readonly membership: Pick<ConsensusApi, 'members' | 'onMembers'>;
   readonly random: Random;
-  readonly logger: Logger;
   readonly samples?: Pick<SampleFeed, 'reports'>;
   /** Without it, silence alone tells that a node is dead. */
   readonly gossip?: GossipOpinion;
@@ -397,9 +394,7 @@ export class Dispatcher implements Startable {
     const session = this.#sessions.get(caller.nodeId);
     if (!session) throw new SwarmError('SWM_NOT_FOUND', `node ${caller.nodeId} not registered`);
     if (session.id !== sessionId) {
-      throw new SwarmError('SWM_INVALID_ARGUMENT', 'session invalid', {
-        hint: 'Another agent of the same node registered after this one.',
-      });
+      throw invalid('session invalid', 'Another agent of the same node registered after this one.');
     }
     return session;
   }

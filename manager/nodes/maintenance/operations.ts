@@ -1,5 +1,5 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import type {
@@ -102,8 +102,7 @@ function servicesOf(tx: ReadTx, ids: readonly string[]): Service[] {
   return [...new Set(ids)].map((id) => {
     const service = requireObject(tx, 'service', id);
     if (isReplicated(service)) return service;
-    throw new SwarmError(
-      'SWM_INVALID_ARGUMENT',
+    throw invalid(
       `service ${service.spec?.annotations?.name} cannot be rebalanced: only the tasks of replicated services move`,
     );
   });

@@ -1,4 +1,3 @@
-import { X509Certificate } from 'node:crypto';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import type {
   Empty,
@@ -8,6 +7,7 @@ import type {
 import type { BlacklistedCertificate, Cluster, Node } from '../../../proto/gen/swarm/objects.ts';
 import type { NodeSpec } from '../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { validityOf } from '../../access/ca/pki/clock-skew.ts';
 import { admitNode, refuseLosingEntry } from '../../admission/node.ts';
 import { required } from '../../admission/required.ts';
 import {
@@ -127,8 +127,7 @@ function blacklist(cluster: Cluster, node: Node, at: Date): Cluster {
 // Without a certificate to look at, the entry stays for ever.
 function blacklistedUntil({ certificate }: Node): Date | undefined {
   if (!certificate?.certificate.length) return undefined;
-  const { validTo } = new X509Certificate(certificate.certificate);
-  return new Date(Date.parse(validTo) + BLACKLIST_GRACE_MS);
+  return new Date(validityOf(certificate.certificate).notAfter + BLACKLIST_GRACE_MS);
 }
 
 async function orphanTasks(context: ControlContext, nodeId: string): Promise<void> {

@@ -103,15 +103,6 @@ export class AssignmentSet {
       changes.push(change(Action.REMOVE, empty(kind, id)));
     }
   }
-
-  /** For logs and tests: one line per task and per dependency with its holders. */
-  describe(): string {
-    const tasks = [...this.#sent.values()].map(
-      (task) => `task ${task.id} desired ${TaskState[task.desiredState]}`,
-    );
-    const dependencies = [...this.#holders].map(([key, by]) => `${key} held by ${[...by].sort()}`);
-    return [...tasks.sort(), ...dependencies.sort()].join('\n');
-  }
 }
 
 /** They are idempotent, so the stream need not remember which it has sent. */

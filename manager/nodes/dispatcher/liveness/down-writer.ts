@@ -1,17 +1,11 @@
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../../../../common/async/clock.ts';
-import { errorMessage } from '../../../../common/base/errors.ts';
-import type { Logger } from '../../../../common/log/logger.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
-import type { Store } from '../../../store/types.ts';
+import type { ControllerComponents } from '../../../controller/controller.ts';
 import { stoppedError } from '../constants.ts';
 import { orphanAttachments, setNodeState } from '../reports/node-records.ts';
 import { retryWrite } from './retry-write.ts';
 
-export interface DownWriterComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface DownWriterComponents extends ControllerComponents {
   readonly hasSession: (nodeId: string) => boolean;
 }
 
@@ -48,10 +42,8 @@ export class DownWriter {
   }
 
   #retry(nodeId: string, writeAt: (now: Date) => Promise<void>): Promise<void> {
-    const { clock, logger } = this.#components;
-    const write = () => writeAt(new Date(clock.now()));
-    const onFailure = (error: unknown) =>
-      logger.warn({ nodeId, err: errorMessage(error) }, 'failed to mark node down, retrying');
-    return retryWrite(clock, { write, onFailure }, this.#stopping.signal);
+    const { signal } = this.#stopping;
+    const warning = 'failed to mark node down, retrying';
+    return retryWrite(this.#components, { nodeId, warning, signal }, writeAt);
   }
 }

@@ -1,24 +1,16 @@
-import { type Clock, sleep } from '../../../../common/async/clock.ts';
-import { errorMessage } from '../../../../common/base/errors.ts';
-import type { Logger } from '../../../../common/log/logger.ts';
+import { sleep } from '../../../../common/async/clock.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
-import type { Store } from '../../../store/types.ts';
+import type { ControllerComponents } from '../../../controller/controller.ts';
 import { ORPHAN_AFTER_MS } from '../constants.ts';
 import { orphanTasks } from '../reports/node-records.ts';
 import { retryWrite } from './retry-write.ts';
 
-export interface OrphanTimersComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-  readonly logger: Logger;
-}
-
 /** Orphans the tasks of nodes that are down for too long, counted from when they went down. */
 export class OrphanTimers {
-  readonly #components: OrphanTimersComponents;
+  readonly #components: ControllerComponents;
   readonly #timers = new Map<string, AbortController>();
 
-  constructor(components: OrphanTimersComponents) {
+  constructor(components: ControllerComponents) {
     this.#components = components;
   }
 
@@ -42,13 +34,11 @@ export class OrphanTimers {
   }
 
   async #orphanWhenDue({ id: nodeId, status }: Node, signal: AbortSignal): Promise<void> {
-    const { clock, store, logger } = this.#components;
+    const { clock, store } = this.#components;
     // A time in the future is from a clock that was fast.
     const since = Math.min(status?.since?.getTime() ?? Infinity, clock.now());
     await sleep(clock, Math.max(0, since + ORPHAN_AFTER_MS - clock.now()), signal);
-    const write = () => orphanTasks(store, nodeId, new Date(clock.now()));
-    const onFailure = (error: unknown) =>
-      logger.warn({ nodeId, err: errorMessage(error) }, 'failed to orphan tasks, retrying');
-    await retryWrite(clock, { write, onFailure }, signal);
+    const retried = { nodeId, warning: 'failed to orphan tasks, retrying', signal };
+    await retryWrite(this.#components, retried, (now) => orphanTasks(store, nodeId, now));
   }
 }

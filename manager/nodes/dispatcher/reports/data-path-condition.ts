@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { DATA_PATH_FEATURE_LEVEL } from '../../../../common/api/cluster/data-path.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { forbidden } from '../../../../common/base/errors.ts';
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { DATA_PATH_LIMITS } from '../../../../common/limits/data-path.ts';
 import { parseIp } from '../../../../common/net/cidr.ts';
-import type { DataPathReport, IpAddresses } from '../../../../proto/gen/swarm/data_path.ts';
+import type { IpAddresses } from '../../../../proto/gen/swarm/data_path.ts';
+import type { HeartbeatRequest } from '../../../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import type { NodeDescription } from '../../../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
@@ -15,7 +16,7 @@ import type { ReadTx } from '../../../store/types.ts';
 export function withDataPathReport(
   tx: ReadTx,
   node: Node,
-  reported: DataPathReport | undefined,
+  { dataPathReport: reported }: Partial<HeartbeatRequest>,
 ): Node | undefined {
   if (!reported) return undefined;
   const dataPathReport = {
@@ -31,9 +32,9 @@ export function withDataPathReport(
 export function withVxlanSenders(
   tx: ReadTx,
   node: Node,
-  reported: IpAddresses | undefined,
+  report: Partial<HeartbeatRequest>,
 ): Node | undefined {
-  const vxlanSenders = validAddresses(reported, DATA_PATH_LIMITS.senders.max);
+  const vxlanSenders = validAddresses(report.vxlanSenders, DATA_PATH_LIMITS.senders.max);
   if (isDeepStrictEqual(vxlanSenders, node.vxlanSenders)) return undefined;
   return supportsLevel(tx, DATA_PATH_FEATURE_LEVEL) ? { ...node, vxlanSenders } : undefined;
 }
@@ -56,8 +57,7 @@ export function checkCanEncrypt(tx: ReadTx, node: Node, description: NodeDescrip
   const lack = isOld
     ? 'its release cannot: upgrade it'
     : 'its kernel lacks WireGuard: install the wireguard module, and restart swarmd';
-  throw new SwarmError(
-    'SWM_PERMISSION_DENIED',
+  throw forbidden(
     `node ${node.id} was not registered: this swarm encrypts its data path, and ${lack}`,
   );
 }

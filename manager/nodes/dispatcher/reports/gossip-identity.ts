@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { forbidden, SwarmError } from '../../../../common/base/errors.ts';
 import { levelOf } from '../../../../common/cluster/feature-level.ts';
 import { canonicalIpv6 } from '../../../../common/net/dual-stack.ts';
 import { hostOf, parseIpPort } from '../../../../common/net/ip-port.ts';
@@ -83,8 +83,7 @@ function checkFamilies(node: Node, own: NodeDescription, leader: NodeDescription
   for (const [option, address, other] of addresses) {
     const [family, wanted] = [isIP(address), isIP(other)];
     if (family === 0 || wanted === 0 || family === wanted) continue;
-    throw new SwarmError(
-      'SWM_PERMISSION_DENIED',
+    throw forbidden(
       `node ${node.id} was not registered: the nodes of this swarm use IPv${wanted}, but ` +
         `${address} is IPv${family}: join with an IPv${wanted} address for --${option}-addr`,
     );
@@ -101,8 +100,5 @@ function invalid({ id }: Node, what: string): SwarmError {
 }
 
 function denied({ id }: Node, what: string): SwarmError {
-  return new SwarmError(
-    'SWM_PERMISSION_DENIED',
-    `node ${id} was not registered: it presented ${what}`,
-  );
+  return forbidden(`node ${id} was not registered: it presented ${what}`);
 }

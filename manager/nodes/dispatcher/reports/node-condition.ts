@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../../../common/async/clock.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { boundedFailures } from '../../../../common/edge/routes/failing-routes.ts';
 import { boundedRefusals } from '../../../../common/edge/routes/refusals.ts';
@@ -7,12 +6,13 @@ import { PROXY_ERROR_LENGTH_MAX } from '../../../../common/edge/routes/route.ts'
 import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
 import { type HeartbeatRequest, HostShutdown } from '../../../../proto/gen/swarm/dispatcher.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
-import { type MtuBlackHole, NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import type { ControllerComponents } from '../../../controller/controller.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
 import { CONNTRACK_FULL, isConntrackFull } from '../../../model/nodes/nodes.ts';
 import { judgesResponses } from '../../../model/routes/response-check.ts';
 import { DISK_FULL_PERCENT, DISK_RECOVERED_PERCENT } from '../../../model/thresholds.ts';
-import type { ReadTx, Store } from '../../../store/types.ts';
+import type { ReadTx } from '../../../store/types.ts';
 import type { Session } from '../session.ts';
 import { withDataPathReport, withVxlanSenders } from './data-path-condition.ts';
 import { setNodeState } from './node-records.ts';
@@ -23,17 +23,15 @@ const MTU_FEATURE_LEVEL = 4;
 const PERCENT_LEVEL = 2;
 const FAULT_LEVEL = 4;
 
-type Report = Partial<Pick<HeartbeatRequest, 'diskUsedPercent' | 'diskFault' | 'raftFailure'>>;
-
-/** Between two writes for one session: a node may beat as often as it likes. */
-const MIN_INTERVAL_MS = {
-  disk: 10_000,
-  mtu: 10_000,
-  peers: 4_000,
-  conntrack: 4_000,
-  proxy: 4_000,
-  dataPath: 1_000,
-  senders: 10_000,
+/** The interval is between two writes for one session: a node may beat as often as it likes. */
+const CONDITIONS = {
+  disk: { minIntervalMs: 10_000, change: withDiskState },
+  mtu: { minIntervalMs: 10_000, change: withMtuBlackHoles },
+  peers: { minIntervalMs: 4_000, change: withUnreachablePeers },
+  conntrack: { minIntervalMs: 4_000, change: withConntrack },
+  proxy: { minIntervalMs: 4_000, change: withProxyErrors },
+  dataPath: { minIntervalMs: 1_000, change: withDataPathReport },
+  senders: { minIntervalMs: 10_000, change: withVxlanSenders },
 };
 
 interface ShutdownStatus {
@@ -48,37 +46,16 @@ const STOPPED = { state: NodeState.DOWN, message: 'host was shut down' };
 /** What a heartbeat reports about the node's host. */
 export type Condition = Partial<Omit<HeartbeatRequest, 'sessionId'>>;
 
-interface Components {
-  readonly clock: Clock;
-  readonly store: Store;
-}
+type Components = Pick<ControllerComponents, 'clock' | 'store'>;
 
 /** Stores a heartbeat's condition in the node's status. */
-export function noteCondition(
-  components: Components,
-  session: Session,
-  { conntrackFull = false, shutdown, unreachablePeers, ...report }: Condition,
-): void {
-  writeThrottled(components, session, 'disk', (tx, node) => withDiskState(tx, node, report));
-  writeThrottled(components, session, 'peers', (tx, node) =>
-    withUnreachablePeers(tx, node, unreachablePeers?.ids),
-  );
-  writeThrottled(components, session, 'proxy', (tx, node) => withProxyErrors(tx, node, report));
-  writeThrottled(components, session, 'mtu', (tx, node) =>
-    withMtuBlackHoles(tx, node, report.mtuBlackHoles?.paths),
-  );
-  writeThrottled(components, session, 'dataPath', (tx, node) =>
-    withDataPathReport(tx, node, report.dataPathReport),
-  );
-  writeThrottled(components, session, 'senders', (tx, node) =>
-    withVxlanSenders(tx, node, report.vxlanSenders),
-  );
+export function noteCondition(components: Components, session: Session, report: Condition): void {
+  for (const condition of ['disk', 'peers', 'proxy', 'mtu', 'dataPath', 'senders'] as const)
+    writeThrottled(components, session, condition, report);
+  const { shutdown } = report;
   if (shutdown === HostShutdown.STOPPING) noteShutdown(components, session.nodeId, STOPPING);
   else if (shutdown === HostShutdown.STOPPED) noteShutdown(components, session.nodeId, STOPPED);
-  else
-    writeThrottled(components, session, 'conntrack', (_, node) =>
-      withConntrack(node, conntrackFull),
-    );
+  else writeThrottled(components, session, 'conntrack', report);
 }
 
 /** Only a new registration makes the node ready again. */
@@ -95,7 +72,8 @@ function noteShutdown({ clock, store }: Components, nodeId: string, next: Shutdo
   written.catch(() => undefined);
 }
 
-function withConntrack(node: Node, isFull: boolean): Node | undefined {
+function withConntrack(_: ReadTx, node: Node, report: Condition): Node | undefined {
+  const isFull = report.conntrackFull ?? false;
   if (node.status?.state !== NodeState.READY || isConntrackFull(node) === isFull) return undefined;
   return { ...node, status: { ...node.status, message: isFull ? CONNTRACK_FULL : '' } };
 }
@@ -114,15 +92,16 @@ function withProxyErrors(tx: ReadTx, node: Node, reported: Condition): Node | un
 function writeThrottled(
   { clock, store }: Components,
   { nodeId, writtenAt }: Session,
-  condition: keyof typeof MIN_INTERVAL_MS,
-  change: (tx: ReadTx, node: Node) => Node | undefined,
+  condition: keyof typeof CONDITIONS,
+  report: Condition,
 ): void {
+  const { minIntervalMs, change } = CONDITIONS[condition];
   const changed = (tx: ReadTx): Node | undefined => {
     const node = tx.get('node', nodeId);
-    return node && change(tx, node);
+    return node && change(tx, node, report);
   };
   const elapsedMs = clock.monotonic() - (writtenAt.get(condition) ?? -Infinity);
-  if (elapsedMs < MIN_INTERVAL_MS[condition] || !store.view(changed)) return;
+  if (elapsedMs < minIntervalMs || !store.view(changed)) return;
   writtenAt.set(condition, clock.monotonic());
   const written = store.update((tx) => {
     const node = changed(tx);
@@ -136,7 +115,7 @@ function writeThrottled(
  * The node, if the state of its storage changed. Every heartbeat repeats it, so a downgrade loses
  * nothing and the required feature level stays.
  */
-function withDiskState(tx: ReadTx, node: Node, report: Report): Node | undefined {
+function withDiskState(tx: ReadTx, node: Node, report: Condition): Node | undefined {
   // The first heartbeat of a daemon has no sample yet.
   const isSampled = report.diskUsedPercent !== undefined || Boolean(report.diskFault);
   const diskFault = isSampled ? report.diskFault || undefined : node.diskFault;
@@ -171,12 +150,8 @@ function percentToStore(
  * The node, if the peers that it cannot reach have changed. Every heartbeat repeats them, so a
  * downgrade loses nothing and the required feature level stays.
  */
-function withUnreachablePeers(
-  tx: ReadTx,
-  node: Node,
-  reported: readonly string[] = [],
-): Node | undefined {
-  const ids = reported
+function withUnreachablePeers(tx: ReadTx, node: Node, report: Condition): Node | undefined {
+  const ids = (report.unreachablePeers?.ids ?? [])
     .slice(0, FINDING_LIMITS.unreachablePeers.max)
     .filter((id) => tx.get('node', id))
     .sort();
@@ -186,12 +161,8 @@ function withUnreachablePeers(
 }
 
 /** Likewise, for the paths that drop large packets. */
-function withMtuBlackHoles(
-  tx: ReadTx,
-  node: Node,
-  reported: readonly MtuBlackHole[] = [],
-): Node | undefined {
-  const paths = reported
+function withMtuBlackHoles(tx: ReadTx, node: Node, report: Condition): Node | undefined {
+  const paths = (report.mtuBlackHoles?.paths ?? [])
     .slice(0, FINDING_LIMITS.mtuBlackHoles.max)
     .filter(({ nodeId }) => tx.get('node', nodeId));
   if (isDeepStrictEqual(paths, node.mtuBlackHoles?.paths ?? [])) return undefined;

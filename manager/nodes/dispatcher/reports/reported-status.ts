@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { forbidden, invalid, type SwarmError } from '../../../../common/base/errors.ts';
 import type { TaskStatusUpdate } from '../../../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState, TaskStatus } from '../../../../proto/gen/swarm/types.ts';
@@ -63,15 +63,13 @@ function cut(text: string): string {
 }
 
 function unusable(taskId: string, reason: string): SwarmError {
-  const message = `the status of task ${taskId.slice(0, 64)} is invalid: ${reason}`;
-  return new SwarmError('SWM_INVALID_ARGUMENT', message);
+  return invalid(`the status of task ${taskId.slice(0, 64)} is invalid: ${reason}`);
 }
 
 /** Throws SWM_PERMISSION_DENIED for a task of another node. */
 export function refuseForeign(task: Task | undefined, nodeId: string): void {
   if (!task || task.nodeId === nodeId) return;
-  throw new SwarmError(
-    'SWM_PERMISSION_DENIED',
+  throw forbidden(
     `node ${nodeId} reported on task ${task.id}, which belongs to node ${task.nodeId}`,
   );
 }

@@ -1,29 +1,22 @@
-import type { Clock, Timer } from '../../../../common/async/clock.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import type { Timer } from '../../../../common/async/clock.ts';
+import type { Deferred } from '../../../../common/async/deferred.ts';
 import { isSameReport } from '../../../../common/workloads/tasks/status.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState, type TaskStatus } from '../../../../proto/gen/swarm/types.ts';
+import type { ControllerComponents } from '../../../controller/controller.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
 import { withPlatformCulprit } from '../../../model/services/wrong-platform.ts';
 import { hasEnded, stateOf } from '../../../model/tasks/tasks.ts';
 import { confirmClaims, withdrawClaims } from '../../../model/volumes/claim-lifecycle.ts';
-import type { Store, WriteTx } from '../../../store/types.ts';
-import { STATUS_BATCH_MAX, STATUS_BATCH_MS } from '../constants.ts';
+import type { WriteTx } from '../../../store/types.ts';
+import { STATUS_BATCH_MAX, STATUS_BATCH_MS, stoppedError } from '../constants.ts';
 
 /** Older managers would drop `ContainerStatus.ready`. */
 const READY_FEATURE_LEVEL = 2;
 /** The same for `ContainerStatus.listening`, from which `Task.listenWait` is derived, and `ephemeralVolume`. */
 const LISTENING_FEATURE_LEVEL = 3;
 
-export interface StatusQueueComponents {
-  readonly store: Store;
-  readonly clock: Clock;
-}
-
-interface Waiter {
-  resolve: () => void;
-  reject: (error: unknown) => void;
-}
+type Components = Pick<ControllerComponents, 'clock' | 'store'>;
 
 /** A task's status, and the node that reported it. */
 export interface Report {
@@ -34,43 +27,39 @@ export interface Report {
 
 interface Batch {
   readonly reports: Map<string, Report>;
-  readonly waiters: Waiter[];
+  readonly waiters: Omit<Deferred, 'promise'>[];
 }
 
 /** Collects what agents report and writes it together; a reporter waits until it is committed. */
 export class StatusQueue {
-  readonly #store: Store;
-  readonly #clock: Clock;
+  readonly #components: Components;
   readonly #appliedBy: string;
   #batch: Batch = newBatch();
   #timer: Timer | undefined;
   #stopped = false;
 
-  constructor(components: StatusQueueComponents, init: { appliedBy: string }) {
-    this.#store = components.store;
-    this.#clock = components.clock;
+  constructor(components: Components, init: { appliedBy: string }) {
+    this.#components = components;
     this.#appliedBy = init.appliedBy;
   }
 
   /** Resolves once all of `reports` are in the store or found outdated. Rejects as the store does. */
   add(reports: readonly Report[]): Promise<void> {
-    if (this.#stopped) {
-      return Promise.reject(new SwarmError('SWM_UNAVAILABLE', 'dispatcher is stopped'));
-    }
+    if (this.#stopped) return Promise.reject(stoppedError());
     const { reports: queued, waiters } = this.#batch;
     for (const report of reports) {
       const earlier = queued.get(report.taskId)?.status;
       if (!earlier || earlier.state <= report.status.state) queued.set(report.taskId, report);
     }
     if (queued.size >= STATUS_BATCH_MAX) this.#flush();
-    else this.#timer ??= this.#clock.setTimer(STATUS_BATCH_MS, () => this.#flush());
+    else this.#timer ??= this.#components.clock.setTimer(STATUS_BATCH_MS, () => this.#flush());
     return new Promise((resolve, reject) => waiters.push({ resolve, reject }));
   }
 
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
-    const error = new SwarmError('SWM_UNAVAILABLE', 'dispatcher is stopped');
+    const error = stoppedError();
     for (const waiter of this.#batch.waiters) waiter.reject(error);
     this.#batch = newBatch();
   }
@@ -80,11 +69,11 @@ export class StatusQueue {
     this.#timer = undefined;
     const { reports, waiters } = this.#batch;
     this.#batch = newBatch();
-    const appliedAt = new Date(this.#clock.now());
+    const appliedAt = new Date(this.#components.clock.now());
     // At most once per batch, because it scans the nodes.
     let storesReady: boolean | undefined;
     let storesListening: boolean | undefined;
-    this.#store
+    this.#components.store
       .batch(reports.values(), (tx, report) => {
         let { container } = report.status;
         if (container?.ready) {
