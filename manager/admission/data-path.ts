@@ -1,5 +1,6 @@
 import { DATA_PATH_FEATURE_LEVEL } from '../../common/api/cluster/data-path.ts';
 import { SwarmError } from '../../common/base/errors.ts';
+import { truncatedList } from '../../common/base/text.ts';
 import { carriesIpv6, checkOverlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
 import { type DataPathConfig, EncryptionStage } from '../../proto/gen/swarm/data_path.ts';
@@ -38,11 +39,10 @@ function checkEncryptable(tx: ReadTx): void {
   const nodes = switchingNodes(tx);
   const lacking = nodes.filter(({ description }) => !description?.wireguardKey.length);
   if (lacking.length > 0) {
-    const names = lacking.slice(0, NAMED_MAX).map(({ id }) => nodeName(tx, id));
-    const more = lacking.length > NAMED_MAX ? ` and ${lacking.length - NAMED_MAX} more` : '';
+    const names = lacking.map(({ id }) => nodeName(tx, id));
     throw new SwarmError(
       'SWM_FAILED_PRECONDITION',
-      `cannot encrypt the data path: the kernel lacks WireGuard on ${names.join(', ')}${more}`,
+      `cannot encrypt the data path: the kernel lacks WireGuard on ${truncatedList(names, NAMED_MAX)}`,
       { hint: 'Install the wireguard kernel module there, and restart swarmd.' },
     );
   }

@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { conflict, SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type {
@@ -234,26 +234,20 @@ function refuseConflict(
   options: StackOptions | undefined,
 ): void {
   if (stack?.state === State.REMOVING)
-    throw conflict(name, 'is being removed', 'Try again when it is gone.');
+    throw conflict(`stack ${name} is being removed`, 'Try again when it is gone.');
   const [base, revision] = [options?.baseRevision, revisionOf(stack)];
   if (base === undefined || base === revision) return;
   throw conflict(
-    name,
-    `was changed by another client: it is at revision ${revision}, not ${base}`,
+    `stack ${name} was changed by another client: it is at revision ${revision}, not ${base}`,
     'Try again.',
   );
 }
 
 function busy(stack: Stack): SwarmError {
   return conflict(
-    nameOf(stack.spec),
-    `is busy: revision ${revisionOf(stack)} is ${stackState(stack).replace('-', ' ')}`,
+    `stack ${nameOf(stack.spec)} is busy: revision ${revisionOf(stack)} is ${stackState(stack).replace('-', ' ')}`,
     'Wait until it has ended, or supersede it with a rollback or a forced deploy.',
   );
-}
-
-function conflict(name: string, message: string, hint: string): SwarmError {
-  return new SwarmError('SWM_CONFLICT', `stack ${name} ${message}`, { hint });
 }
 
 function* isHealthy({ tx, now }: PlanContext, { entries }: StackContent): Steps<boolean> {

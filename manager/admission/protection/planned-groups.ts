@@ -1,5 +1,6 @@
 // The snapshot groups that specs will form once their tasks have claimed the volumes.
 
+import { append } from '../../../common/base/group-by.ts';
 import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { BACKUP_LIMITS } from '../../../common/limits/backups.ts';
 import type { Service, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
@@ -36,8 +37,7 @@ export function plannedGroups(tx: ReadTx, service: Service): PlannedGroup[] {
   if (!services.some(declaresPolicies)) return [];
   const slots = new Map(services.flatMap(slotsOf).map((slot) => [ownerName(slot), slot]));
   const users = new Map<string, PlannedSlot[]>();
-  for (const slot of slots.values())
-    for (const name of slot.volumes) users.set(name, [...(users.get(name) ?? []), slot]);
+  for (const slot of slots.values()) for (const name of slot.volumes) append(users, name, slot);
   const groups: PlannedGroup[] = [];
   for (const {
     volumes: [first],

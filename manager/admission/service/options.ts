@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 import { closestWord } from '../../../common/base/spelling.ts';
 import { ENGINE_LIMITS } from '../../../common/limits/engine.ts';
 import {
@@ -25,6 +25,7 @@ import {
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { containerOf } from '../../model/specs/specs.ts';
+import { about } from '../about.ts';
 import { amountOver, attempt, type Violations, violation } from '../violations.ts';
 
 const LABELS = SERVICE_OPTION_NAMES.map(optionLabel);
@@ -100,11 +101,5 @@ function checkKnown(label: string): void {
 }
 
 function checkLabel(name: ServiceOptionName, value: string): void {
-  try {
-    checkOptionValue(name, value);
-  } catch (error) {
-    if (!(error instanceof SwarmError)) throw error;
-    const message = `container label ${optionLabel(name)}: ${error.message}`;
-    throw new SwarmError(error.code, message, { hint: error.hint });
-  }
+  about(`container label ${optionLabel(name)}`, () => checkOptionValue(name, value));
 }

@@ -14,7 +14,7 @@ import { awakeMin, isSleeping } from '../services/autoscale.ts';
 import { activeCanary, rejectedCanary } from '../services/canary.ts';
 import { isDirty } from '../services/dirty.ts';
 import { awaitedJobs } from '../services/job-exclusion.ts';
-import { jobOutcome } from '../services/jobs.ts';
+import { jobOutcome, latestIteration } from '../services/jobs.ts';
 import { slotKey } from '../services/slots.ts';
 import { isUpdatePaused, isUpdating } from '../services/update-config.ts';
 import { faultText, servingOf } from '../serving.ts';
@@ -117,9 +117,7 @@ function canaryHealth(
 
 function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: HealthOptions): Health {
   const { state, completed, wanted, error, failedTask } = jobOutcome(tx, job);
-  const tasks = all.filter(
-    (task) => iterationOf(task) === (job.jobStatus?.jobIteration?.index ?? 0),
-  );
+  const tasks = all.filter((task) => iterationOf(task) === latestIteration(job));
   const counts = { upToDate: completed, desired: wanted, hasStarted: tasks.some(hasStarted) };
   if (state === 'succeeded')
     return { ...counts, state: 'ready', message: 'completed', hasCompleted: true };

@@ -1,6 +1,7 @@
 // Warns of published ports that a write opens to the internet.
 
 import { groupBy } from '../../../common/base/group-by.ts';
+import { truncatedList } from '../../../common/base/text.ts';
 import { hasAllowList } from '../../../common/edge/allow-lists.ts';
 import {
   bindTargetsOf,
@@ -80,8 +81,7 @@ export function portsText(ports: readonly PortConfig[]): string {
     const ranges = mergeRanges(numbers.map((first) => ({ first, last: first })));
     return ranges.map((range) => form.replace('#', formatPortRange(range)));
   });
-  const more = texts.length > RANGES_SHOWN ? ` and ${texts.length - RANGES_SHOWN} more` : '';
-  return `${texts.slice(0, RANGES_SHOWN).join(', ')}${more}`;
+  return truncatedList(texts, RANGES_SHOWN);
 }
 
 /** A public address on which the port answers. */

@@ -6,6 +6,7 @@ import { Mount_MountType as MountType } from '../../../proto/gen/swarm/specs.ts'
 import type { ReadTx } from '../../store/types.ts';
 import { hasEnded, isRunnable } from '../tasks/tasks.ts';
 import { taskVolumes } from '../volumes/claims.ts';
+import { areRemote } from '../volumes/copy-state.ts';
 import {
   allowsManyWriters,
   dataMounts,
@@ -72,14 +73,11 @@ export function writtenCopies(tx: ReadTx, task: Task): Map<string, string> {
       const ofNode = type === MountType.BIND ? bindName(source) : source;
       return dataName(mount, task) ?? (source.includes('.Task.') ? undefined : ofNode) ?? [];
     });
-  const isRemote = (volume: string) => {
-    const copies = tx.find('claim', { volume });
-    return copies.length > 0 && copies.every(({ stamp }) => stamp?.isRemote);
-  };
+
   const owned = task.nodeId ? [] : taskVolumes(tx, task);
   return new Map(
     [...named, ...slotVolumesOf(service, task).map(({ name }) => name)]
-      .filter((name) => !isRemote(name))
+      .filter((name) => !areRemote(tx.find('claim', { volume: name })))
       .map((name) => [name, owned.find((one) => one.name === name)?.claim?.nodeId ?? task.nodeId]),
   );
 }

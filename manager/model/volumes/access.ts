@@ -1,4 +1,5 @@
 // The access record of a volume: the stored one, or the one that its copies and mounts imply.
+import { append } from '../../../common/base/group-by.ts';
 import { originFrom } from '../../../common/data/volume-origin.ts';
 import { STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import type { Mount } from '../../../proto/gen/swarm/specs.ts';
@@ -33,9 +34,7 @@ function buildIndex(tx: ReadTx): MountIndex {
   const index = new Map<string, StoredMount[]>();
   for (const service of tx.all('service')) {
     for (const { key, mount } of namedMounts(service.spec)) {
-      const mounts = index.get(key) ?? [];
-      mounts.push({ stack: owningStack('service', service) ?? '', mount });
-      index.set(key, mounts);
+      append(index, key, { stack: owningStack('service', service) ?? '', mount });
     }
   }
   return index;

@@ -76,10 +76,6 @@ export function pinningClaims(tx: ReadTx, task: SlotTask): VolumeClaim[] {
   );
 }
 
-export function isPinned(tx: ReadTx, task: Task): boolean {
-  return pinningClaims(tx, task).length > 0;
-}
-
 /** The tasks on the copy's node, in any state, that mount it under the policy `pin` or `prefer`. */
 export function tasksUsing(
   tx: ReadTx,

@@ -105,3 +105,7 @@ export function narrow(
 export function isInTheWay(claim: VolumeClaim): boolean {
   return claim.stamp !== undefined && stampOf(claim)?.state !== State.MOVED;
 }
+
+export function areRemote(copies: readonly VolumeClaim[]): boolean {
+  return copies.length > 0 && copies.every(({ stamp }) => stamp?.isRemote);
+}

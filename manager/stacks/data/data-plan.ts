@@ -14,7 +14,7 @@ import { isActive, isInvalid } from '../../model/nodes/nodes.ts';
 import { changesTasks } from '../../model/services/dirty.ts';
 import { hasClients, replicasOf } from '../../model/specs/modes.ts';
 import { mountsIn } from '../../model/specs/specs.ts';
-import { copyState } from '../../model/volumes/copy-state.ts';
+import { areRemote, copyState } from '../../model/volumes/copy-state.ts';
 import {
   dataName,
   forbidsOverlap,
@@ -149,7 +149,7 @@ function locatedForecast(
 ): Forecast {
   const { kind, copies } = location;
   if (kind === 'blocked') return { outcome: 'blocked', copies, note: location.reason };
-  if (isRemote(copies)) return { outcome: 'remote' };
+  if (areRemote(copies)) return { outcome: 'remote' };
   if (volume.isPerNode && (volume.policy === 'prefer' || kind === 'new'))
     return { outcome: 'per-node', copies: kind === 'new' ? [] : copies };
   const homes = (kind === 'new' ? [] : copies)
@@ -176,17 +176,13 @@ function untrackedForecast(tx: ReadTx, mount: Mount, name: string | undefined): 
   if (!isOnNodeDisk(mount)) return { outcome: 'remote' };
   if (source === '' || /\.Task\.(ID|Name)/.test(source)) return { outcome: 'temporary' };
   if (name === undefined) return { outcome: 'per-node' };
-  if (isRemote(tx.find('claim', { volume: name }))) return { outcome: 'remote' };
+  if (areRemote(tx.find('claim', { volume: name }))) return { outcome: 'remote' };
   return { outcome: 'per-node', copies: localCopies(tx, name) };
 }
 
 function seeded(forecast: Forecast): Forecast {
   if (forecast.outcome === 'created') return { ...forecast, outcome: 'seeded' };
   return { note: RESEEDED_NOTE, ...forecast };
-}
-
-function isRemote(copies: readonly VolumeClaim[]): boolean {
-  return copies.length > 0 && copies.every(({ stamp }) => stamp?.isRemote);
 }
 
 function* unmountedRows(before: Survey, after: Survey): Steps<StackData[]> {

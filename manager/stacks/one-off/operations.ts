@@ -104,9 +104,7 @@ export function authorizeOneOff(actor: Actor, request: CreateOneOffRequest): voi
     // The running task may have an earlier spec, with other networks.
     ...(joined ? [{ ...unexposed, task: joined.spec }] : []),
   ].flatMap((spec) => judge(scopeOf(actor.tx, actor.caller), { kind: 'service', spec, stored }));
-  refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, [
-    ...new Set(violations),
-  ]);
+  refuseViolations(actor.caller, `run a command in service ${nameOf(stored)}`, violations);
 }
 
 /** A transfer's hold would stop the service, and then wait for the job's command. */
@@ -128,7 +126,7 @@ function admit(tx: ReadTx, service: Service, job: Service): void {
   checkLimit(LIMITS.oneOffs, `stack ${stack}`, others.length + 1);
   const spec = job.spec as ServiceSpec;
   refuseNew(serviceViolations(spec), service.spec && serviceViolations(service.spec));
-  refuseNew(totalsOverLimits(tx, job.id, spec), undefined);
+  refuseNew(totalsOverLimits(tx, job.id, spec));
   const refusal = limitRefusal(tx, job);
   if (refusal) throw refusal;
 }

@@ -79,8 +79,7 @@ export class Rollout {
       if (failure) return this.#end(failure);
       if (!isReady) return wakeAt;
     }
-    const { stack: name, clock } = this.#context;
-    const { isRollback } = this.#context;
+    const { stack: name, clock, isRollback } = this.#context;
     this.#pruningSince ??= clock.monotonic();
     await pruneServices(
       store,

@@ -8,13 +8,15 @@ import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { positionedNetworks } from './position.ts';
 
 /** What the allocator has to look at, as sets of ids. */
-export interface Work {
-  readonly networks: ReadonlySet<string>;
-  readonly services: ReadonlySet<string>;
-  readonly tasks: ReadonlySet<string>;
-  readonly nodes: ReadonlySet<string>;
-  /** Networks that are gone and may have left a position. */
-  readonly removedNetworks: ReadonlySet<string>;
+function noWork() {
+  return {
+    networks: new Set<string>(),
+    services: new Set<string>(),
+    tasks: new Set<string>(),
+    nodes: new Set<string>(),
+    /** Networks that are gone and may have left a position. */
+    removedNetworks: new Set<string>(),
+  };
 }
 
 /**
@@ -23,11 +25,7 @@ export interface Work {
  * needed.
  */
 export class Backlog {
-  #networks = new Set<string>();
-  #services = new Set<string>();
-  #tasks = new Set<string>();
-  #nodes = new Set<string>();
-  #removedNetworks = new Set<string>();
+  #work = noWork();
   readonly #waiting = new Set<string>();
   readonly #waitingNodes = new Set<string>();
   #retry = false;
@@ -36,18 +34,18 @@ export class Backlog {
   /** Everything in the store that is not as it should be. */
   scan(tx: ReadTx): void {
     for (const network of tx.all('network')) {
-      if (!isAllocated(network)) this.#networks.add(network.id);
+      if (!isAllocated(network)) this.#work.networks.add(network.id);
     }
-    for (const { id } of tx.all('service')) this.#services.add(id);
-    for (const task of tx.all('task')) if (needsAllocation(task)) this.#tasks.add(task.id);
+    for (const { id } of tx.all('service')) this.#work.services.add(id);
+    for (const task of tx.all('task')) if (needsAllocation(task)) this.#work.tasks.add(task.id);
     for (const id of positionedNetworks(tx)) {
-      if (!tx.get('network', id)) this.#removedNetworks.add(id);
+      if (!tx.get('network', id)) this.#work.removedNetworks.add(id);
     }
     this.#allNodes = true;
   }
 
   get isEmpty(): boolean {
-    const sets = [this.#networks, this.#services, this.#tasks, this.#nodes, this.#removedNetworks];
+    const sets = Object.values(this.#work);
     const retries = this.#retry && this.#waiting.size + this.#waitingNodes.size > 0;
     return !this.#allNodes && !retries && sets.every(({ size }) => size === 0);
   }
@@ -68,21 +66,15 @@ export class Backlog {
     this.#waitingNodes.delete(nodeId);
   }
 
-  take(tx: ReadTx): Work {
+  take(tx: ReadTx): ReturnType<typeof noWork> {
     const retried = this.#retry ? this.#waiting : [];
     const all = this.#allNodes ? Array.from(tx.all('node'), ({ id }) => id) : [];
     const work = {
-      networks: this.#networks,
-      services: this.#services,
-      tasks: new Set([...retried, ...this.#tasks]),
-      nodes: new Set([...(this.#retry ? this.#waitingNodes : []), ...all, ...this.#nodes]),
-      removedNetworks: this.#removedNetworks,
+      ...this.#work,
+      tasks: new Set([...retried, ...this.#work.tasks]),
+      nodes: new Set([...(this.#retry ? this.#waitingNodes : []), ...all, ...this.#work.nodes]),
     };
-    this.#networks = new Set();
-    this.#services = new Set();
-    this.#tasks = new Set();
-    this.#nodes = new Set();
-    this.#removedNetworks = new Set();
+    this.#work = noWork();
     if (this.#retry) this.#waiting.clear();
     this.#retry = false;
     this.#allNodes = false;
@@ -94,21 +86,21 @@ export class Backlog {
     switch (change.kind) {
       case 'network':
         this.#retry = true;
-        if (change.type === 'remove') this.#removedNetworks.add(id);
-        else if (!isAllocated(change.object)) this.#networks.add(id);
+        if (change.type === 'remove') this.#work.removedNetworks.add(id);
+        else if (!isAllocated(change.object)) this.#work.networks.add(id);
         if (isIngress(change.object) || change.type === 'remove') this.#allNodes = true;
         break;
       case 'service':
         this.#retry = true;
-        if (change.type !== 'remove') this.#services.add(id);
-        for (const nodeId of reserveNodesOf(change)) this.#nodes.add(nodeId);
+        if (change.type !== 'remove') this.#work.services.add(id);
+        for (const nodeId of reserveNodesOf(change)) this.#work.nodes.add(nodeId);
         break;
       case 'task':
         this.#noteTask(change.object, change.type === 'update' ? change.old : undefined);
         if (change.type === 'remove') this.#noteEnd(change.object);
         break;
       case 'node':
-        if (change.type === 'create') this.#nodes.add(id);
+        if (change.type === 'create') this.#work.nodes.add(id);
         else if (change.type === 'remove' || freedAddress(change.old, change.object)) {
           this.#retry = true;
         }
@@ -120,7 +112,7 @@ export class Backlog {
   #noteTask(task: Task, old: Task | undefined): void {
     if (needsAllocation(task)) {
       // The reason that was written on a waiting task is no reason to try again.
-      if (!this.#waiting.has(task.id)) this.#tasks.add(task.id);
+      if (!this.#waiting.has(task.id)) this.#work.tasks.add(task.id);
       return;
     }
     this.#waiting.delete(task.id);
@@ -129,11 +121,11 @@ export class Backlog {
   }
 
   #noteEnd(task: Task): void {
-    this.#tasks.delete(task.id);
+    this.#work.tasks.delete(task.id);
     this.#waiting.delete(task.id);
     if (task.networks.length === 0) return;
     this.#retry = true;
-    if (task.nodeId) this.#nodes.add(task.nodeId);
+    if (task.nodeId) this.#work.nodes.add(task.nodeId);
   }
 }
 

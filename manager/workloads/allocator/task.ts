@@ -7,7 +7,7 @@ import type {
   Task,
 } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../../proto/gen/swarm/specs.ts';
-import { findNetwork, isOverlay, requireNetwork } from '../../model/networks/networks.ts';
+import { isOverlay, requireNetwork } from '../../model/networks/networks.ts';
 import { versionOf } from '../../model/services/canary.ts';
 import { isPreempted, lacksAddress } from '../../model/tasks/task-addresses.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -101,9 +101,7 @@ export function wantedNetworks(
   }
   const own = task.spec?.networks ?? [];
   for (const config of own.length > 0 ? own : (service?.spec?.networks ?? [])) {
-    const network = findNetwork(tx, config.target);
-    if (!network) throw new SwarmError('SWM_NOT_FOUND', `network ${config.target} not found`);
-    wanted.set(network, config);
+    wanted.set(requireNetwork(tx, config.target), config);
   }
   return wanted;
 }

@@ -9,7 +9,6 @@ import {
   CanaryStatus_Phase as Phase,
 } from '../../../proto/gen/swarm/canary.ts';
 import { Endpoint, type Service, type Task } from '../../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
 import type { ServiceWrite } from '../../admission/service/admit.ts';
 import { withRouteChanges } from '../../admission/service/route-rollback.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
@@ -28,7 +27,7 @@ import {
   isUnplaced,
 } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { atStep, ended, logicalNow, withProgress } from './transitions.ts';
+import { atStep, ended, newUpdateStatus, withProgress } from './transitions.ts';
 
 interface SpecWrite {
   readonly random: Random;
@@ -112,12 +111,7 @@ function withCurrentPolicy(service: Service, now: number): Service {
 function started(change: SpecWrite, service: Service, stable: Service): Service {
   const { tx, now } = change;
   const canary = newStatus(change, service);
-  const updateStatus = {
-    state: UpdateState.UPDATING,
-    message: '',
-    startedAt: canary.startedAt,
-    logicalTime: logicalNow(tx, service, now),
-  };
+  const updateStatus = newUpdateStatus(tx, service, now);
   const endpoint = stable.endpoint ?? Endpoint.fromPartial({});
   return withProgress({ ...service, updateStatus, endpoint, stableEndpoint: endpoint }, canary);
 }

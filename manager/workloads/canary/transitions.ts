@@ -8,7 +8,10 @@ import {
   CanaryStatus_Phase as Phase,
 } from '../../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
+import {
+  UpdateStatus_UpdateState as UpdateState,
+  type UpdateStatus,
+} from '../../../proto/gen/swarm/types.ts';
 import { automaticRollbackSpec } from '../../admission/service/route-rollback.ts';
 import { automaticRollbackRefusal } from '../../admission/service/stack-limits.ts';
 import { withRouteClaims } from '../../model/routes/claims.ts';
@@ -24,12 +27,10 @@ export const AWAITING_PROMOTION = 'waiting for promotion or rollback';
 export function promoted(tx: ReadTx, service: Service, message: string, now: number): Service {
   return {
     ...ended(service, Phase.PROMOTED, message, now),
+    // A new logical time: restarts that the canary has tolerated must not count against the update.
     updateStatus: {
-      state: UpdateState.UPDATING,
-      message: 'update in progress',
+      ...newUpdateStatus(tx, service, now),
       startedAt: service.canaryStatus?.startedAt,
-      // Restarts that the canary has tolerated must not count against the rolling update.
-      logicalTime: logicalNow(tx, service, now),
     },
   };
 }
@@ -46,8 +47,16 @@ export function ended(service: Service, phase: Phase, message: string, now: numb
   };
 }
 
-export function logicalNow(tx: ReadTx, service: Service, now: number): number {
-  return nextLogicalTime(service, tx.find('task', { serviceId: service.id }), now);
+/** The status of an update or a rollback that starts at `now`. */
+export function newUpdateStatus(
+  tx: ReadTx,
+  service: Service,
+  now: number,
+  state = UpdateState.UPDATING,
+  message = 'update in progress',
+): UpdateStatus {
+  const logicalTime = nextLogicalTime(service, tx.find('task', { serviceId: service.id }), now);
+  return { state, message, startedAt: new Date(now), logicalTime };
 }
 
 /** Rolls back whatever the failure action. If that is refused, the stable version keeps its tasks. */
@@ -75,7 +84,13 @@ export function failed(
     };
     return { ...service, canaryStatus: judged.canaryStatus, updateStatus };
   }
-  const startedAt = new Date(now);
+  const updateStatus = newUpdateStatus(
+    tx,
+    service,
+    now,
+    UpdateState.ROLLBACK_STARTED,
+    `update rolled back: ${message}`,
+  );
   const restored = {
     ...judged,
     spec,
@@ -83,14 +98,9 @@ export function failed(
     endpoint: stable.endpoint,
     previousSpec: undefined,
     previousSpecVersion: undefined,
-    updateStatus: {
-      state: UpdateState.ROLLBACK_STARTED,
-      message: `update rolled back: ${message}`,
-      startedAt,
-      logicalTime: logicalNow(tx, service, now),
-    },
+    updateStatus,
   };
-  return withRouteClaims(tx, withCurrentScaleStatus(restored, service), startedAt);
+  return withRouteClaims(tx, withCurrentScaleStatus(restored, service), updateStatus.startedAt);
 }
 
 /** Goes on to the next step, to the wait for a manual promotion, or to the promotion. */

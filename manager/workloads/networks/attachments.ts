@@ -11,7 +11,7 @@ import { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { callerOf } from '../../access/ca/index.ts';
 import { type ControlContext, now } from '../../admission/write.ts';
-import { findNetwork, missingEncryption } from '../../model/networks/networks.ts';
+import { missingEncryption, requireNetwork } from '../../model/networks/networks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { requireFreeAddress, takeRequested } from '../allocator/addresses.ts';
 
@@ -35,8 +35,7 @@ export async function attachNetwork(
   refuseOutsize(containerId, config);
   const id = newId(context.random);
   await context.store.update((tx) => {
-    const network = findNetwork(tx, target);
-    if (!network) throw new SwarmError('SWM_NOT_FOUND', `network ${target} not found`);
+    const network = requireNetwork(tx, target);
     if (!network.spec?.attachable) {
       throw new SwarmError('SWM_PERMISSION_DENIED', `network ${target} not manually attachable`);
     }

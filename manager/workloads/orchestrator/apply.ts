@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { automaticRollbackSpec } from '../../admission/service/route-rollback.ts';
 import { automaticRollbackRefusal } from '../../admission/service/stack-limits.ts';
@@ -10,42 +11,36 @@ import type { Action } from './plan.ts';
 
 /** Carries out one action of a plan, unless what it was decided upon is not so any more. */
 export function applyAction(tx: WriteTx, action: Action): void {
+  if (action.kind === 'service') changeService(tx, action);
+  else if (action.kind !== 'create') changeTask(tx, action);
+  else if (tx.get('service', action.task.serviceId)) tx.create('task', action.task);
+}
+
+function changeTask(tx: WriteTx, action: Extract<Action, { taskId: string }>): void {
+  const task = tx.get('task', action.taskId);
+  if (!task) return;
   switch (action.kind) {
-    case 'create':
-      if (tx.get('service', action.task.serviceId)) tx.create('task', action.task);
-      break;
-    case 'desire': {
-      const task = tx.get('task', action.taskId);
-      if (!task || task.desiredState >= action.state) return;
+    case 'desire':
+      if (task.desiredState >= action.state) return;
       // Nothing that was told to end is started.
       if (action.state <= TaskState.COMPLETE && task.desiredState !== TaskState.READY) return;
       tx.update('task', { ...task, desiredState: action.state });
       break;
-    }
-    case 'stop': {
-      const task = tx.get('task', action.taskId);
-      if (task && task.desiredState <= TaskState.SHUTDOWN)
+    case 'stop':
+      if (task.desiredState <= TaskState.SHUTDOWN)
         tx.update('task', { ...task, desiredState: TaskState.SHUTDOWN, wasStopped: true });
       break;
-    }
-    case 'unplan': {
-      const task = tx.get('task', action.taskId);
-      if (task?.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
+    case 'unplan':
+      if (task.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
       break;
-    }
-    case 'promote': {
-      const task = tx.get('task', action.taskId);
-      if (task?.prepared) tx.update('task', { ...task, prepared: undefined });
+    case 'promote':
+      if (task.prepared) tx.update('task', { ...task, prepared: undefined });
       break;
-    }
-    case 'mark': {
-      const task = tx.get('task', action.taskId);
-      if (task?.canary) tx.update('task', { ...task, canary: action.mark });
+    case 'mark':
+      if (task.canary) tx.update('task', { ...task, canary: action.mark });
       break;
-    }
     case 'wait': {
-      const task = tx.get('task', action.taskId);
-      if (task?.status?.state !== TaskState.READY) return;
+      if (task.status?.state !== TaskState.READY) return;
       const { message, service: subject } = action;
       const status = changedStatus(task.status, {
         message,
@@ -56,37 +51,25 @@ export function applyAction(tx: WriteTx, action: Action): void {
       break;
     }
     case 'remove':
-      if (tx.get('task', action.taskId)) tx.remove('task', action.taskId);
+      tx.remove('task', action.taskId);
       break;
-    case 'service': {
-      const service = tx.get('service', action.base.id);
-      if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
-      const { spec, updateStatus } = action.change;
-      // A request may have taken the rollback's headroom or port since the plan.
-      if (spec && automaticRollbackRefusal(tx, service, spec)) return;
-      const changed = { ...service, ...action.change };
-      // The autoscaler may have changed the count since the plan.
-      const restored =
-        spec &&
-        withCurrentScaleStatus(
-          { ...changed, spec: automaticRollbackSpec(tx, service, spec) },
-          service,
-        );
-      tx.update(
-        'service',
-        restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed,
-      );
-      break;
-    }
   }
 }
 
-function decidedOn({
-  specVersion,
-  updateStatus,
-}: {
-  specVersion?: unknown;
-  updateStatus?: unknown;
-}) {
+function changeService(tx: WriteTx, action: Action & { kind: 'service' }): void {
+  const service = tx.get('service', action.base.id);
+  if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
+  const { spec, updateStatus } = action.change;
+  // A request may have taken the rollback's headroom or port since the plan.
+  if (spec && automaticRollbackRefusal(tx, service, spec)) return;
+  const changed = { ...service, ...action.change };
+  // The autoscaler may have changed the count since the plan.
+  const restored =
+    spec &&
+    withCurrentScaleStatus({ ...changed, spec: automaticRollbackSpec(tx, service, spec) }, service);
+  tx.update('service', restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed);
+}
+
+function decidedOn({ specVersion, updateStatus }: Service) {
   return { specVersion, updateStatus };
 }

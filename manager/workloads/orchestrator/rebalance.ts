@@ -1,4 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { append } from '../../../common/base/group-by.ts';
 import type { RebalanceMove, SkippedService } from '../../../proto/gen/swarm/control.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { GenericResource } from '../../../proto/gen/swarm/types.ts';
@@ -136,7 +137,7 @@ function* subjectOf(
     else {
       const generic = task.assignedGenericResources;
       const startsFirst = canStartFirst(service, task);
-      push(subject, info, { task: asReplacement(service, task), startsFirst, generic });
+      append(subject.movable, info, { task: asReplacement(service, task), startsFirst, generic });
     }
   }
   return { subject, reason };
@@ -144,12 +145,6 @@ function* subjectOf(
 
 function runnableInSlot(view: View, { serviceId, slot }: Task): Task[] {
   return view((tx) => tx.find('task', { slot: { serviceId, slot } })).filter(isRunnable);
-}
-
-function push({ movable }: Subject, info: NodeInfo, task: Movable): void {
-  const tasks = movable.get(info) ?? [];
-  tasks.push(task);
-  movable.set(info, tasks);
 }
 
 class Planner {
@@ -200,7 +195,7 @@ class Planner {
     }
     movable.generic = assignment.genericResources;
     subject.movable.get(source)?.pop();
-    push(subject, target, movable);
+    append(subject.movable, target, movable);
     subject.spread.move(source.node, target.node);
     this.#record(task, target.node.id);
     return true;

@@ -11,7 +11,13 @@ import {
   keysFor,
 } from '../../controller/controller.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
-import { hasEnded, isRunnable, serviceIdsOf, stateOf } from '../../model/tasks/tasks.ts';
+import {
+  hasEnded,
+  isRunnable,
+  mayBeRunning,
+  serviceIdsOf,
+  stateOf,
+} from '../../model/tasks/tasks.ts';
 import type { ReadTx, Store, StoreChange } from '../../store/types.ts';
 import { reapSlot } from './reap.ts';
 
@@ -85,11 +91,7 @@ function* reapService(store: Store, serviceId: string): Iterable<readonly Task[]
 /** The attachment of a container whose node is given up serves nobody. */
 function reapAttachments(tx: ReadTx): Task[] {
   return tx.find('task', { serviceId: '' }).filter((task) => {
-    const removed = task.desiredState === TaskState.REMOVE && !isHeld(task);
+    const removed = task.desiredState === TaskState.REMOVE && !mayBeRunning(task);
     return removed || stateOf(task) === TaskState.ORPHANED;
   });
-}
-
-function isHeld(task: Task): boolean {
-  return stateOf(task) >= TaskState.ASSIGNED && !hasEnded(task);
 }

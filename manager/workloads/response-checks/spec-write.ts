@@ -1,6 +1,5 @@
 import { targetKey, targetOf } from '../../../common/edge/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import {
   awaitsTargetCheck,
@@ -10,7 +9,7 @@ import {
 import { namesakeOf, targetOfTask } from '../../model/routes/task-targets.ts';
 import { isSleeping } from '../../model/services/autoscale.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { logicalNow } from '../canary/transitions.ts';
+import { newUpdateStatus } from '../canary/transitions.ts';
 import { currentTask } from './targets.ts';
 
 /** A new target for tasks that stay replaces none, so its update must begin with the write, and is only this check. */
@@ -36,12 +35,6 @@ export function withTargetCheck(
     ...service,
     previousSpec,
     previousSpecVersion,
-    updateStatus: {
-      state: UpdateState.UPDATING,
-      message: 'update in progress',
-      startedAt: new Date(now),
-      logicalTime: logicalNow(tx, service, now),
-      targetCheck,
-    },
+    updateStatus: { ...newUpdateStatus(tx, service, now), targetCheck },
   };
 }

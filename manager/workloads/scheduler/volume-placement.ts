@@ -7,7 +7,7 @@ import { type Service, type Task, VolumePlacement } from '../../../proto/gen/swa
 import { VolumeUse } from '../../../proto/gen/swarm/volumes.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
-import { isJob } from '../../model/specs/modes.ts';
+import { isGlobal, isJob } from '../../model/specs/modes.ts';
 import { isConfirmed } from '../../model/volumes/claim-lifecycle.ts';
 import { claimId } from '../../model/volumes/claims.ts';
 import { copyState, hasStamps, stampOf } from '../../model/volumes/copy-state.ts';
@@ -26,9 +26,7 @@ export function volumePlacement(tx: WriteTx, task: Task): VolumePlacement | unde
   const located = locateVolumes(tx, task);
   const required = located.filter((one) => mustExist(one, nodeId)).map(({ volume }) => volume.name);
   const warnings = located.flatMap((one) => dataLeftBehind(tx, one, nodeId) ?? []);
-  const mode = service.spec?.mode?.$case;
-  const isGlobal = mode === 'global' || mode === 'globalJob';
-  const volumes = isGlobal
+  const volumes = isGlobal(service)
     ? slotVolumesOf(service, task).map(({ name, target }) =>
         VolumeUse.fromPartial({ name, target }),
       )

@@ -2,10 +2,6 @@
 
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
-import {
-  UpdateStatus_UpdateState as UpdateState,
-  UpdateStatus_UpdateState,
-} from '../../../proto/gen/swarm/types.ts';
 import { withOwner } from '../../admission/owner.ts';
 import { withWaitingClaims } from '../../admission/routes/handovers.ts';
 import { type ServiceWrite, takingOf } from '../../admission/service/admit.ts';
@@ -19,10 +15,10 @@ import { changesTasks, isDirty, withForcedUpdate } from '../../model/services/di
 import { nextIteration } from '../../model/services/jobs.ts';
 import { failedByResponses, lastGoodVersion, withPrevious } from '../../model/serving-version.ts';
 import { isJob, replicasOf } from '../../model/specs/modes.ts';
-import { nextLogicalTime } from '../../model/tasks/logical-time.ts';
 import { byAge, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { withCanary } from '../canary/spec-writes.ts';
+import { newUpdateStatus } from '../canary/transitions.ts';
 import { withCronStatus, withDayRule } from '../cron/operations.ts';
 import { withTargetCheck } from '../response-checks/spec-write.ts';
 import { withDeployerNames } from './deployer-names.ts';
@@ -107,16 +103,12 @@ function updated(service: Service, now: number): Service {
 }
 
 function rolledBack(tx: ReadTx, service: Service, now: number): Service {
+  const message = 'manually requested rollback';
   return {
     ...service,
     specVersion: service.previousSpecVersion,
     previousSpecVersion: service.specVersion,
-    updateStatus: {
-      state: UpdateStatus_UpdateState.ROLLBACK_STARTED,
-      startedAt: new Date(now),
-      logicalTime: nextLogicalTime(service, tx.find('task', { serviceId: service.id }), now),
-      message: 'manually requested rollback',
-    },
+    updateStatus: newUpdateStatus(tx, service, now, UpdateState.ROLLBACK_STARTED, message),
   };
 }
 
@@ -160,11 +152,5 @@ export function withWakingUpdate(
   const asleep = { ...Task.fromPartial({}), spec: stored.spec?.task, endpoint: stored.endpoint };
   const old = starts ? last : asleep;
   if (!old || !isDirty(service, old, undefined)) return service;
-  const updateStatus = {
-    state: UpdateState.UPDATING,
-    message: 'update in progress',
-    startedAt: new Date(now),
-    logicalTime: nextLogicalTime(stored, tx.find('task', { serviceId: stored.id }), now),
-  };
-  return { ...service, updateStatus };
+  return { ...service, updateStatus: newUpdateStatus(tx, stored, now) };
 }

@@ -19,7 +19,7 @@ import {
 import { PortConfig_PublishMode as PublishMode } from '../../../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
-import { withReplicas } from '../../../model/services/autoscale.ts';
+import { type DataProblem, withReplicas } from '../../../model/services/autoscale.ts';
 import { peakCanaryReplicas } from '../../../model/services/canary.ts';
 import { hasClients, isGlobal, replicasOf } from '../../../model/specs/modes.ts';
 import { mountsIn, nameOf } from '../../../model/specs/specs.ts';
@@ -65,7 +65,7 @@ export function* writersViolations(tx: ReadTx, service: Service): Violations {
   const [name] = localNames(tx, service);
   const misfit = name && oneNodeMisfit(service);
   if (misfit) {
-    const message = `volume ${name} has ${SETTING}, so all tasks of ${nameOf(service.spec)} run on its node: ${misfit.problem}`;
+    const message = `volume ${name} has ${SETTING}, so all tasks of ${nameOf(service.spec)} run on its node: ${misfit.message}`;
     yield violation(invalid(message, misfit.hint));
   }
   // A deploy writes a stack's services one by one, so its plan compares those.
@@ -168,23 +168,18 @@ function localNames(tx: ReadTx, service: Service): string[] {
   });
 }
 
-interface Misfit {
-  readonly problem: string;
-  readonly hint: string;
-}
-
-function oneNodeMisfit(service: Service): Misfit | undefined {
+function oneNodeMisfit(service: Service): DataProblem | undefined {
   const { spec } = service;
   const { maxReplicas = 0, preferences = [] } = spec?.task?.placement ?? {};
   if (isGlobal(service)) {
     return {
-      problem: 'a global service runs on every node',
+      message: 'a global service runs on every node',
       hint: 'Use a replicated service, or remote storage such as NFS.',
     };
   }
   if (preferences.length > 0) {
     return {
-      problem: 'a placement preference cannot spread them',
+      message: 'a placement preference cannot spread them',
       hint: 'Remove the preference, or use remote storage such as NFS.',
     };
   }
@@ -192,7 +187,7 @@ function oneNodeMisfit(service: Service): Misfit | undefined {
   const amount = replicas + peakCanaryReplicas(spec && withReplicas(spec, replicas));
   if (maxReplicas > 0 && amount > maxReplicas) {
     return {
-      problem: `it needs ${amount} tasks there${amount > replicas ? ' with a canary' : ''}, and max_replicas_per_node is ${maxReplicas}`,
+      message: `it needs ${amount} tasks there${amount > replicas ? ' with a canary' : ''}, and max_replicas_per_node is ${maxReplicas}`,
       hint: 'Remove or raise that limit (--replicas-max-per-node).',
     };
   }
@@ -201,7 +196,7 @@ function oneNodeMisfit(service: Service): Misfit | undefined {
   );
   if (!port || replicas <= 1) return undefined;
   return {
-    problem: `only one of its ${replicas} replicas can publish port ${port.publishedPort} in host mode`,
+    message: `only one of its ${replicas} replicas can publish port ${port.publishedPort} in host mode`,
     hint: 'Use a route or an ingress port.',
   };
 }
