@@ -1,5 +1,5 @@
 import { DATA_PATH_FEATURE_LEVEL } from '../../common/api/cluster/data-path.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition } from '../../common/base/errors.ts';
 import { truncatedList } from '../../common/base/text.ts';
 import { carriesIpv6, checkOverlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { MTU_OPTION } from '../../common/docker/networks/network-options.ts';
@@ -40,19 +40,17 @@ function checkEncryptable(tx: ReadTx): void {
   const lacking = nodes.filter(({ description }) => !description?.wireguardKey.length);
   if (lacking.length > 0) {
     const names = lacking.map(({ id }) => nodeName(tx, id));
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       `cannot encrypt the data path: the kernel lacks WireGuard on ${truncatedList(names, NAMED_MAX)}`,
-      { hint: 'Install the wireguard kernel module there, and restart swarmd.' },
+      'Install the wireguard kernel module there, and restart swarmd.',
     );
   }
   const isOverIpv6 = nodes.some(({ description }) => description?.dataPathAddr.includes(':'));
   const narrow = [...tx.all('network')].find((one) => isOverlay(one) && !fits(one, isOverIpv6));
   if (!narrow) return;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     `cannot encrypt the data path: WireGuard would leave network ${networkName(narrow)} too small an MTU`,
-    { hint: `Recreate it with a larger ${MTU_OPTION}.` },
+    `Recreate it with a larger ${MTU_OPTION}.`,
   );
 }
 

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition, type SwarmError } from '../../common/base/errors.ts';
 import {
   describeNodes,
   MIN_COMPATIBLE_LEVEL,
@@ -82,9 +82,8 @@ function upgradeNeeded(
   { name, level, scope }: Requirement,
   nodes: readonly NodeRelease[],
 ): SwarmError {
-  return new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  return failedPrecondition(
     `${name} requires feature level ${level} on all ${scope}: upgrade ${describeNodes(nodes)}`,
-    { hint: 'Demote and remove any node that is permanently lost.' },
+    'Demote and remove any node that is permanently lost.',
   );
 }

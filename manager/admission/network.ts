@@ -1,4 +1,4 @@
-import { forbidden, invalid, SwarmError } from '../../common/base/errors.ts';
+import { conflict, forbidden, invalid } from '../../common/base/errors.ts';
 import { targetOf } from '../../common/cluster/data-path.ts';
 import { checkOverlayMtu } from '../../common/cluster/overlay-mtu.ts';
 import { checkNetworkOptions } from '../../common/docker/networks/network-options.ts';
@@ -26,10 +26,7 @@ export function admitNetwork(tx: WriteTx, id: string, spec: NetworkSpec): Networ
   validateNetwork(spec);
   const ingress = spec.ingress ? findIngress(tx) : undefined;
   if (ingress) {
-    throw new SwarmError(
-      'SWM_CONFLICT',
-      `ingress network (${ingress.spec?.annotations?.name}) is already present`,
-    );
+    throw conflict(`ingress network (${ingress.spec?.annotations?.name}) is already present`);
   }
   checkLimit(LIMITS.networks, 'Networks', tx.count('network') + 1);
   refuseNarrow(tx, spec);

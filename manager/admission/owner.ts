@@ -1,7 +1,7 @@
 // The owner that a write gives an object.
 
 import { SHARED_LABEL } from '../../common/api/access/roles.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { conflict, type SwarmError } from '../../common/base/errors.ts';
 import type { Config } from '../../proto/gen/swarm/objects.ts';
 import type { RequestOrigin } from '../../proto/gen/swarm/origin.ts';
 import { Owner } from '../../proto/gen/swarm/owners.ts';
@@ -96,10 +96,9 @@ function joinedSeries(tx: ReadTx, kind: FileKind, file: Config): Config | undefi
 function foreignSeries(kind: FileKind, version: Config): SwarmError {
   const { base } = versionIn(version);
   const owner = describeOwner(owningStack('config', version));
-  return new SwarmError(
-    'SWM_CONFLICT',
+  return conflict(
     `${kind} ${base} already exists, as ${nameOf(version.spec)}, and belongs to ${owner}`,
-    { hint: 'Use another name, or hand it over with "swarmctl owner set".' },
+    'Use another name, or hand it over with "swarmctl owner set".',
   );
 }
 

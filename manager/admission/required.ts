@@ -1,8 +1,8 @@
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 
 /** Protobuf makes every message field optional. Throws SWM_INVALID_ARGUMENT if `field` is unset. */
 export function required<R, F extends keyof R & string>(request: R, field: F): NonNullable<R[F]> {
   const value = request[field];
   if (value) return value;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `the request has no ${field}`);
+  throw invalid(`the request has no ${field}`);
 }

@@ -1,5 +1,5 @@
 import { candidatesHint } from '../../common/base/candidates.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { invalid } from '../../common/base/errors.ts';
 import type { Node, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../store/errors.ts';
@@ -51,9 +51,10 @@ function single<T extends AnyObject>(kind: Kind, ref: string, found: readonly T[
   if (first === undefined) throw notFound(kind, ref);
   if (found.length === 1) return first;
   const matches = `${found.length} matches found${kind === 'network' ? ` based on ${by}` : ''}`;
-  throw new SwarmError('SWM_INVALID_ARGUMENT', `${kind} ${ref} is ambiguous (${matches})`, {
-    hint: candidatesHint(found.map((object) => describe(kind, object))),
-  });
+  throw invalid(
+    `${kind} ${ref} is ambiguous (${matches})`,
+    candidatesHint(found.map((object) => describe(kind, object))),
+  );
 }
 
 /** Nodes with one host name differ in their address and state. */

@@ -1,6 +1,6 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
-import { conflict, SwarmError } from '../../common/base/errors.ts';
+import { conflict, failedPrecondition, type SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type {
@@ -263,12 +263,9 @@ function* isHealthy({ tx, now }: PlanContext, { entries }: StackContent): Steps<
 function withoutRevisions({ store }: StackContext, name: string): SwarmError {
   if (store.view((tx) => tx.find('service', { stack: name })).length === 0)
     return notFound('stack', name);
-  return new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  return failedPrecondition(
     `stack ${name} has no revisions: it was deployed by another tool`,
-    {
-      hint: 'Adopt it with "swarmctl stack deploy".',
-    },
+    'Adopt it with "swarmctl stack deploy".',
   );
 }
 

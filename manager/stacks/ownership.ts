@@ -1,6 +1,6 @@
 // A stack lists its members by label. These functions keep it off those that another owner has.
 
-import { SwarmError } from '../../common/base/errors.ts';
+import { conflict } from '../../common/base/errors.ts';
 import type { StackService } from '../../proto/gen/swarm/stacks.ts';
 import { findByName } from '../admission/stack/specs.ts';
 import { foreignReferences } from '../model/foreign-references.ts';
@@ -25,9 +25,10 @@ export function findOwned<K extends OwnedKind>(
   if (owner === stack && member === stack) return object;
   const place = member ? `is part of stack ${member}` : 'is not part of any stack';
   const whose = owner === stack ? place : `belongs to stack ${owner}`;
-  throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists and ${whose}`, {
-    hint: `Remove it, or ${kind === 'service' ? 'use another name' : 'declare it as external'}.`,
-  });
+  throw conflict(
+    `${kind} ${name} already exists and ${whose}`,
+    `Remove it, or ${kind === 'service' ? 'use another name' : 'declare it as external'}.`,
+  );
 }
 
 /** The members that were not handed over. A stack removes no other network, secret or config. */
@@ -55,10 +56,9 @@ export function refuseReplaced(
       Number(object.meta?.createdAt) >= Number(revision.createdAt);
     if (!isNewer) continue;
     const what = `${kind} ${nameOf(object.spec)}`;
-    throw new SwarmError(
-      'SWM_CONFLICT',
+    throw conflict(
       `${what} was created after the revision, and belongs to stack ${owner}`,
-      { hint: `To use it anyway, run "swarmctl owner share ${what} ${stack}".` },
+      `To use it anyway, run "swarmctl owner share ${what} ${stack}".`,
     );
   }
 }

@@ -1,6 +1,6 @@
 import type { StackState } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
-import { SwarmError } from '../../common/base/errors.ts';
+import { failedPrecondition, SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
@@ -110,11 +110,7 @@ export function rollbackTarget({ revisions, spec }: Stack, number?: number): Sta
   if (target) return target;
   const hint = `List its revisions with "swarmctl stack history ${name}".`;
   throw number === undefined
-    ? new SwarmError(
-        'SWM_FAILED_PRECONDITION',
-        `stack ${name} has no earlier successful revision`,
-        { hint },
-      )
+    ? failedPrecondition(`stack ${name} has no earlier successful revision`, hint)
     : new SwarmError('SWM_NOT_FOUND', `stack ${name} has no revision ${number}`, { hint });
 }
 

@@ -9,7 +9,7 @@ import {
   ROLES,
   roleHas,
 } from '../../../common/api/access/roles.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { forbidden, type SwarmError } from '../../../common/base/errors.ts';
 
 const VIOLATIONS_SHOWN = 5;
 
@@ -47,5 +47,5 @@ export function lacksRight(caller: Caller, right: Right, what: string): SwarmErr
 
 function denied({ Name, Role }: Caller, what: string, hint: string): SwarmError {
   const message = `permission denied: ${Name} (${Role}) may not ${what}`;
-  return new SwarmError('SWM_PERMISSION_DENIED', message, { hint });
+  return forbidden(message, hint);
 }

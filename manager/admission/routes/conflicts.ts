@@ -1,6 +1,7 @@
 // Conflicts between a service's routes and other services. Only new ones refuse a write.
+
 import { type Caller, isAllowed } from '../../../common/api/access/roles.ts';
-import { forbidden, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { conflict, forbidden, isSwarmError, type SwarmError } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -79,11 +80,8 @@ function routeTaken({ route, service }: ServiceRoute): SwarmError {
   const { takenFrom, isTaking } = claimOf({ route, service });
   const origin = takenFrom ? `, which ${isTaking ? 'is taking' : 'took'} it from ${takenFrom}` : '';
   const [name, holder] = [routeName(route), nameOf(service.spec)];
-  return new SwarmError(
-    'SWM_CONFLICT',
+  return conflict(
     `route ${name} is already in use by service ${holder}${origin}`,
-    {
-      hint: `Drop the route, or use another host or path. To move it here without downtime, add --take-routes to "swarmctl stack deploy", "service create" or "service update".`,
-    },
+    `Drop the route, or use another host or path. To move it here without downtime, add --take-routes to "swarmctl stack deploy", "service create" or "service update".`,
   );
 }

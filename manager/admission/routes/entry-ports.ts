@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -26,12 +26,9 @@ export function refuseEntryPortClash(tx: ReadTx, service: Service): void {
     if (!spec?.routing) return;
     const clash = entryPortClashes(tx).find((one) => one.service?.id !== id);
     if (clash) {
-      throw new SwarmError(
-        'SWM_CONFLICT',
+      throw conflict(
         `route ${firstRoute(service)} cannot be served: ${clash.message}`,
-        {
-          hint: `Free that port, or ${MOVE}.${clash.service ? ` ${CUTOVER}` : ''}`,
-        },
+        `Free that port, or ${MOVE}.${clash.service ? ` ${CUTOVER}` : ''}`,
       );
     }
   }
@@ -42,10 +39,9 @@ export function refuseEntryPortClash(tx: ReadTx, service: Service): void {
     ? service
     : tx.find('service', { hasRoutes: true }).find((other) => other.id !== id);
   if (!routed) return;
-  throw new SwarmError(
-    'SWM_CONFLICT',
+  throw conflict(
     `service ${nameOf(spec)} cannot publish ${describeEntryPort(tx, port)}: route ${firstRoute(routed)} of service ${nameOf(routed.spec)} needs it`,
-    { hint: `Use a route instead, publish another port, or ${MOVE}.` },
+    `Use a route instead, publish another port, or ${MOVE}.`,
   );
 }
 

@@ -1,6 +1,6 @@
 // The rules for all routes of one host, whichever services have them.
 
-import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { versionIn } from '../../model/file-versions.ts';
@@ -50,12 +50,9 @@ function* sourceViolations(tx: ReadTx, host: string, routes: readonly ServiceRou
       ([source, { route, service }]) =>
         `route ${routeName(route)} of service ${nameOf(service.spec)} has ${source}`,
     );
-  const error = new SwarmError(
-    'SWM_CONFLICT',
+  const error = conflict(
     `host ${host} can have only one certificate, but ${sides.join(' and ')}`,
-    {
-      hint: 'Set tls or cert on one route only: the other routes of the host follow it.',
-    },
+    'Set tls or cert on one route only: the other routes of the host follow it.',
   );
   yield { key: 'certificate sources', error, amount: bySource.size, ceiling: bySource.size };
 }

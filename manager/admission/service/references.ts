@@ -1,4 +1,4 @@
-import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, invalid, type SwarmError } from '../../../common/base/errors.ts';
 import {
   checkEndpointOptions,
   deviceSettings,
@@ -115,12 +115,9 @@ function refuseTranslated(port: PortConfig): void {
 export function refuseRemovedReferences(tx: ReadTx, id: string, previous: ServiceSpec): void {
   const removed = removedReferences(tx, previous);
   if (removed.length > 0) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       `service ${id} cannot be rolled back: its previous spec uses the removed ${removed.join(', ')}`,
-      {
-        hint: 'Use "service update" with existing objects. An object recreated under the same name has a different id.',
-      },
+      'Use "service update" with existing objects. An object recreated under the same name has a different id.',
     );
   }
 }

@@ -1,4 +1,4 @@
-import { errorMessage, invalid, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
+import { errorMessage, invalid, isSwarmError } from '../../../common/base/errors.ts';
 import { withoutPolicyLabels } from '../../../common/data/backups/policy-labels.ts';
 import { MIN_MEMORY_BYTES, MIN_NANO_CPUS } from '../../../common/formats/units.ts';
 import { expandTemplate, sampleScope } from '../../../common/workloads/tasks/template.ts';
@@ -113,7 +113,7 @@ export function* templateViolations(
     } catch (error) {
       const hint = isSwarmError(error) ? error.hint : undefined;
       const message = `expanding ${field} failed: ${errorMessage(error)}`;
-      const found = violation(new SwarmError('SWM_INVALID_ARGUMENT', message, { hint }));
+      const found = violation(invalid(message, hint));
       yield field === 'hostname'
         ? found
         : { ...found, redacted: `a template in ${field} cannot be expanded` };

@@ -1,6 +1,6 @@
 import { abbreviate } from '../../../common/base/abbreviate.ts';
 import { candidatesHint } from '../../../common/base/candidates.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../nodes/node-name.ts';
@@ -34,7 +34,7 @@ export function resolveClaim(tx: ReadTx, reference: string): VolumeClaim {
   const hint = candidatesHint(copies.map((claim) => describe(tx, claim)));
   if (first) {
     const message = `volume ${shown} is ambiguous (${others.length + 1} copies found): specify NODE/NAME`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', message, { hint });
+    throw invalid(message, hint);
   }
   throw new SwarmError('SWM_NOT_FOUND', `the swarm has no record of volume ${shown}`, {
     hint: copies.length > 0 ? hint : 'List the volumes with "swarmctl volume ls --cluster".',

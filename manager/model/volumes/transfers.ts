@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../nodes/node-name.ts';
@@ -15,11 +15,11 @@ export function requireNoTransfer(tx: ReadTx, copy: Pick<VolumeClaim, 'volume' |
     const [from, to] = [move.fromNodeId, move.toNodeId].map((id) => nodeName(tx, id));
     const message = `volume ${copy.volume} is being moved from ${from} to ${to}`;
     const hint = `Wait for the move, or run: swarmctl volume move --cancel ${from}/${copy.volume}`;
-    throw new SwarmError('SWM_CONFLICT', message, { hint });
+    throw conflict(message, hint);
   }
   requireNoRestore(tx, copy.volume);
   if (runningPromotion(tx.get('protection', copy.volume))) {
     const hint = `Wait for that, or run: swarmctl volume promote --cancel ${copy.volume}`;
-    throw new SwarmError('SWM_CONFLICT', `volume ${copy.volume} is being promoted`, { hint });
+    throw conflict(`volume ${copy.volume} is being promoted`, hint);
   }
 }

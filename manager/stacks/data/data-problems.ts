@@ -3,7 +3,7 @@
 
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
@@ -40,8 +40,7 @@ export function* checkPlacement(before: Survey, after: Survey): Steps<string[]> 
   const known = yield* problemsOf(before);
   const warnings: string[] = [];
   for (const [key, { message, isFatal }] of yield* problemsOf(after)) {
-    if (isFatal && !known.get(key)?.isFatal)
-      throw new SwarmError('SWM_FAILED_PRECONDITION', message);
+    if (isFatal && !known.get(key)?.isFatal) throw failedPrecondition(message);
     warnings.push(message);
   }
   return warnings;

@@ -1,7 +1,7 @@
 // Orders a rollout so that a service gets a port or writable data only after its holder released it.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, invalid } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -179,9 +179,10 @@ function dataHoldersOf(
     if (!isRemoved && current.has(data)) continue;
     if (!isRemoved && fate) {
       const problem = `service ${name} would write to ${describeWritten(service, data)} while service ${other} still does`;
-      throw new SwarmError('SWM_FAILED_PRECONDITION', `${problem}: ${remedy(other, fate)}`, {
-        hint: `Two writers can corrupt the data. To share it, mount it in both services in the file, or first deploy with ${MANY_WRITERS}.`,
-      });
+      throw failedPrecondition(
+        `${problem}: ${remedy(other, fate)}`,
+        `Two writers can corrupt the data. To share it, mount it in both services in the file, or first deploy with ${MANY_WRITERS}.`,
+      );
     }
     holders.add(holder);
   }
@@ -194,7 +195,7 @@ function portHoldersOf({ tx, stack, deployed, fateOf }: Scope, { spec }: StackSe
   for (const other of holders.map((holder) => nameOf(holder.spec))) {
     if (deployed.has(other) || fateOf(other).kind === 'pruned') continue;
     const problem = `service ${nameOf(spec)} publishes a port that service ${other} still holds`;
-    throw new SwarmError('SWM_INVALID_ARGUMENT', `${problem}: ${remedy(other, fateOf(other))}`);
+    throw invalid(`${problem}: ${remedy(other, fateOf(other))}`);
   }
   // The rehearsal reports a clash with a service that stays as it is.
   const isChanged = (name: string) => deployed.has(name) || fateOf(name).kind === 'pruned';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import type { NetworkSpec } from '../../../proto/gen/swarm/specs.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 
@@ -13,10 +13,9 @@ export function compareNetworks(stored: NetworkSpec, wanted: NetworkSpec): strin
     .filter(([field, value]) => !isDeepStrictEqual(value, before.get(field)))
     .map(([field]) => field);
   if (changed.length > 0) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       `network ${name} cannot be changed: it differs in ${changed.join(', ')}`,
-      { hint: 'Give the network a new name and deploy with --prune, or remove the stack first.' },
+      'Give the network a new name and deploy with --prune, or remove the stack first.',
     );
   }
   const hasSameLabels = isDeepStrictEqual(

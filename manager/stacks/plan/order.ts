@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid } from '../../../common/base/errors.ts';
 
 /** `items` with each after those that it depends on. Throws SWM_INVALID_ARGUMENT for a cycle. */
 export function dependenciesFirst<T>(
@@ -12,12 +12,9 @@ export function dependenciesFirst<T>(
     if (item === undefined || sorted.has(key)) return;
     if (path.has(key)) {
       const cycle = [...path, key].slice([...path].indexOf(key));
-      throw new SwarmError(
-        'SWM_INVALID_ARGUMENT',
+      throw invalid(
         `services wait for each other: ${cycle.join(' -> ')}`,
-        {
-          hint: 'Remove one of the dependencies. If services swap a published port, free it in a deploy of its own.',
-        },
+        'Remove one of the dependencies. If services swap a published port, free it in a deploy of its own.',
       );
     }
     path.add(key);

@@ -1,7 +1,7 @@
 // Orders a rollout so that a service releases a route only when its successor is ready.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict } from '../../../common/base/errors.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { matchingRoute } from '../../../common/edge/routes/target.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -97,9 +97,7 @@ function* claimsOf(planned: Entries): Steps<Claims> {
       const other = claims.get(name);
       if (other) {
         const message = `services ${serviceName(other)} and ${serviceName(entry)} both have route ${name}`;
-        throw new SwarmError('SWM_CONFLICT', message, {
-          hint: 'Give each a host or path of its own.',
-        });
+        throw conflict(message, 'Give each a host or path of its own.');
       }
       claims.set(name, entry);
     }
@@ -115,9 +113,10 @@ function refuseKeptRoutes({ spec }: Service, fate: Fate, claims: Claims): void {
     const successor = claims.get(name);
     if (!successor || takenRoutesOf(successor).some(({ route }) => route === name)) continue;
     const problem = `service ${serviceName(successor)} has route ${name}, which service ${nameOf(spec)} still holds`;
-    throw new SwarmError('SWM_CONFLICT', `${problem}: ${remedy(nameOf(spec), fate)}`, {
-      hint: 'To move only the route, deploy with --take-routes.',
-    });
+    throw conflict(
+      `${problem}: ${remedy(nameOf(spec), fate)}`,
+      'To move only the route, deploy with --take-routes.',
+    );
   }
 }
 
@@ -151,10 +150,9 @@ function refuseRetainedPort(tx: ReadTx, entry: StackEntry, retained: readonly Ro
   const before = byName(tx, stored);
   const after = { ...mergedSpec(serviceOf(entry), before), endpoint: before.endpoint };
   if (!changesTasks(before, after)) return;
-  throw new SwarmError(
-    'SWM_CONFLICT',
+  throw conflict(
     `service ${serviceName(entry)} must serve ${routeName(lost)} on port ${lost.port} until its successor is ready, but its new version has other ports`,
-    { hint: 'Exchange the routes in one deploy, and change the ports in another.' },
+    'Exchange the routes in one deploy, and change the ports in another.',
   );
 }
 

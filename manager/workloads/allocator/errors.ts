@@ -1,4 +1,4 @@
-import { errorMessage, invalid, SwarmError } from '../../../common/base/errors.ts';
+import { conflict, errorMessage, invalid, SwarmError } from '../../../common/base/errors.ts';
 import type { Network } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, type TaskStatus } from '../../../proto/gen/swarm/types.ts';
 import {
@@ -56,8 +56,7 @@ export function allocationFailure(error: unknown): Pick<TaskStatus, 'err' | 'rea
 }
 
 export function addressTaken(address: string, network: Network, holder: string): SwarmError {
-  return new SwarmError(
-    'SWM_CONFLICT',
+  return conflict(
     `address ${address} on network ${networkName(network)} is already in use by ${holder}`,
   );
 }

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import { VIP_OPTION } from '../../../common/docker/networks/network-options.ts';
 import { isRouted } from '../../../common/edge/routed-ports.ts';
 import type { Network, Service, VirtualIP } from '../../../proto/gen/swarm/objects.ts';
@@ -92,12 +92,9 @@ function virtualIpNetworks(tx: ReadTx, service: Service): Network[] {
 export function requireIngress(tx: ReadTx): Network {
   const ingress = findIngress(tx);
   if (ingress) return ingress;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
+  throw failedPrecondition(
     'service needs ingress network, but no ingress network is present',
-    {
-      hint: 'Published ports and routes use it: run "swarmctl network create --driver overlay --ingress ingress".',
-    },
+    'Published ports and routes use it: run "swarmctl network create --driver overlay --ingress ingress".',
   );
 }
 
@@ -105,7 +102,7 @@ export function requireIngress(tx: ReadTx): Network {
 export function requireAllocated(network: Network): void {
   if (isAllocated(network)) return;
   const name = network.spec?.annotations?.name;
-  throw new SwarmError('SWM_FAILED_PRECONDITION', `network ${name} is not allocated yet`);
+  throw failedPrecondition(`network ${name} is not allocated yet`);
 }
 
 /** The IPv4 address: where the network has two families, the other one follows from it. */

@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, SwarmError } from '../../../common/base/errors.ts';
 import { isRouted } from '../../../common/edge/routed-ports.ts';
 import type {
   Network,
@@ -82,10 +82,7 @@ function serviceOf(tx: ReadTx, task: Task): Service | undefined {
   if (!service) throw new SwarmError('SWM_NOT_FOUND', `service ${task.serviceId} not found`);
   if (isServiceAllocated(tx, service)) return versionOf(service, task);
   const name = service.spec?.annotations?.name;
-  throw new SwarmError(
-    'SWM_FAILED_PRECONDITION',
-    `service ${name} is waiting for its VIPs and published ports`,
-  );
+  throw failedPrecondition(`service ${name} is waiting for its VIPs and published ports`);
 }
 
 /** By network, since one may be named by its id and by its name. */

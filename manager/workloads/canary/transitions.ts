@@ -27,7 +27,7 @@ export const AWAITING_PROMOTION = 'waiting for promotion or rollback';
 export function promoted(tx: ReadTx, service: Service, message: string, now: number): Service {
   return {
     ...ended(service, Phase.PROMOTED, message, now),
-    // A new logical time: restarts that the canary has tolerated must not count against the update.
+    // Restarts that the canary has tolerated must not count against the rolling update.
     updateStatus: {
       ...newUpdateStatus(tx, service, now),
       startedAt: service.canaryStatus?.startedAt,

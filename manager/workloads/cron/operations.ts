@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { dependsOnDayRule } from '../../../common/formats/cron/day-rule.ts';
 import { CRON_LABELS, hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -97,7 +97,7 @@ function advancedIfValid(tx: ReadTx, service: Service, now: number): Service {
 
 function withManualRun(tx: ReadTx, service: Service, now: number): Service {
   const name = service.spec?.annotations?.name;
-  if (!isJob(service)) throw new SwarmError('SWM_INVALID_ARGUMENT', `service ${name} is not a job`);
+  if (!isJob(service)) throw invalid(`service ${name} is not a job`);
   const refuse = (reason: string, hint: string) =>
     new SwarmError('SWM_CONFLICT', `job ${name} cannot run now: ${reason}`, { hint });
   if (service.stopped) throw refuse('it is stopped', startAdvice(service));

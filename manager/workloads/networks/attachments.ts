@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, forbidden, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -37,12 +37,11 @@ export async function attachNetwork(
   await context.store.update((tx) => {
     const network = requireNetwork(tx, target);
     if (!network.spec?.attachable) {
-      throw new SwarmError('SWM_PERMISSION_DENIED', `network ${target} not manually attachable`);
+      throw forbidden(`network ${target} not manually attachable`);
     }
     const missing = missingEncryption(network, tx.get('node', nodeId));
     if (missing) {
-      throw new SwarmError(
-        'SWM_FAILED_PRECONDITION',
+      throw failedPrecondition(
         `network ${target} is encrypted, and the kernel of this node lacks ${missing}`,
       );
     }
@@ -73,7 +72,7 @@ export async function attachNetwork(
 /** What no engine asks for; the allocator then looks at the addresses. */
 function refuseOutsize(containerId: string, config: AttachNetworkRequest['config']): void {
   const { aliases = [], addresses = [] } = config ?? {};
-  if (containerId === '') throw new SwarmError('SWM_INVALID_ARGUMENT', 'the container has no id');
+  if (containerId === '') throw invalid('the container has no id');
   const names = [...aliases, ...addresses];
   checkLimit(CLUSTER_LIMITS.attachmentNames, 'Aliases', names.length);
   checkLimit(CLUSTER_LIMITS.attachmentName, 'Container', containerId.length);
@@ -96,8 +95,7 @@ export async function detachNetwork(
       throw new SwarmError('SWM_NOT_FOUND', `attachment ${attachmentId} not found`);
     }
     if (task.nodeId !== nodeId) {
-      throw new SwarmError(
-        'SWM_PERMISSION_DENIED',
+      throw forbidden(
         `attachment ${attachmentId} belongs to node ${task.nodeId}, not to node ${nodeId}`,
       );
     }

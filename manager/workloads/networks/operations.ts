@@ -1,4 +1,4 @@
-import { invalid, SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition, forbidden, invalid, SwarmError } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { usesIngress } from '../../../common/edge/routed-ports.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -80,10 +80,7 @@ export async function removeNetwork(
     const network = requireObject(tx, 'network', id);
     const name = network.spec?.annotations?.name;
     if (network.spec?.annotations?.labels[PREDEFINED_LABEL] === 'true') {
-      throw new SwarmError(
-        'SWM_PERMISSION_DENIED',
-        `${name} is a pre-defined network and cannot be removed`,
-      );
+      throw forbidden(`${name} is a pre-defined network and cannot be removed`);
     }
     if (isIngress(network)) refuseIngressInUse(tx);
     refuseInUse(tx, network);
@@ -96,12 +93,9 @@ export async function removeNetwork(
 function refuseIngressInUse(tx: ReadTx): void {
   for (const service of tx.all('service')) {
     if (![service.spec?.endpoint, service.stableEndpoint?.spec].some(usesIngress)) continue;
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       `ingress network cannot be removed because service ${service.id} depends on it`,
-      {
-        hint: `Remove the published ports and routes of ${service.spec?.annotations?.name} first.`,
-      },
+      `Remove the published ports and routes of ${service.spec?.annotations?.name} first.`,
     );
   }
 }

@@ -1,5 +1,5 @@
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { VERSION_OF_LABEL } from '../../../common/workloads/file-versions.ts';
 import type {
@@ -83,9 +83,10 @@ export function refuseRotatedName(tx: ReadTx, kind: FileKind, { annotations }: C
   if ((labels[VERSION_OF_LABEL] || name) !== name) return;
   const [latest] = storedVersions(tx, kind, name).map(namedFile);
   if (!latest || latest.name === name || latest.labels[STACK_LABEL] !== undefined) return;
-  throw new SwarmError('SWM_CONFLICT', `${kind} ${name} already exists, as ${latest.name}`, {
-    hint: `Change its data with "${kind} rotate ${name} FILE" in swarmctl.`,
-  });
+  throw conflict(
+    `${kind} ${name} already exists, as ${latest.name}`,
+    `Change its data with "${kind} rotate ${name} FILE" in swarmctl.`,
+  );
 }
 
 /** Throws SWM_INVALID_ARGUMENT, SWM_CONFLICT for a taken name. */
@@ -131,8 +132,5 @@ function refuseInUse(tx: ReadTx, kind: FileKind, { id, spec }: Secret | Config):
   const names = users.map((service) => nameOf(service.spec) || service.id);
   if (names.length === 0) return;
   const services = `service${names.length > 1 ? 's' : ''}: ${names.sort().join(', ')}`;
-  throw new SwarmError(
-    'SWM_INVALID_ARGUMENT',
-    `${kind} '${nameOf(spec) || id}' is in use by the following ${services}`,
-  );
+  throw invalid(`${kind} '${nameOf(spec) || id}' is in use by the following ${services}`);
 }

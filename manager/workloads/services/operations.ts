@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { failedPrecondition } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
@@ -154,8 +154,7 @@ export function putService(
   stored: Service | undefined,
   write: ServiceWrite,
 ): Service {
-  if (stored?.oneOff)
-    throw new SwarmError('SWM_FAILED_PRECONDITION', 'a one-off job cannot be updated');
+  if (stored?.oneOff) throw failedPrecondition('a one-off job cannot be updated');
   const now = context.clock.now();
   const admitted = admitService(tx, stored?.id ?? newId(context.random), write, now);
   const service = applyWriteSteps({ context, tx, stored, write, now }, admitted);
@@ -178,8 +177,7 @@ function rollbackOf(
   { id, spec, previousSpec }: Service,
   { restoresAccess }: UpdateServiceRequest,
 ): ServiceWrite {
-  if (!previousSpec)
-    throw new SwarmError('SWM_FAILED_PRECONDITION', `service ${id} does not have a previous spec`);
+  if (!previousSpec) throw failedPrecondition(`service ${id} does not have a previous spec`);
   const kind = restoresAccess ? 'whole' : 'manual';
   const routed = withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind);
   return { source: 'rollback', spec: withKeptAllowLists(routed, portsOf(spec), kind) };
@@ -197,12 +195,9 @@ function fitted(service: Service): Service {
   if (!service.previousSpec || sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max)
     return service;
   if (hasStableVersion(service)) {
-    throw new SwarmError(
-      'SWM_FAILED_PRECONDITION',
+    throw failedPrecondition(
       'the service is too large to store two versions',
-      {
-        hint: 'Update it without a canary ("--canary none").',
-      },
+      'Update it without a canary ("--canary none").',
     );
   }
   return { ...service, previousSpec: undefined, previousSpecVersion: undefined };

@@ -2,6 +2,7 @@
 
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Task } from '../../../proto/gen/swarm/objects.ts';
+import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
 import { withOwner } from '../../admission/owner.ts';
 import { withWaitingClaims } from '../../admission/routes/handovers.ts';
 import { type ServiceWrite, takingOf } from '../../admission/service/admit.ts';

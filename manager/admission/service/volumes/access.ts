@@ -1,7 +1,8 @@
 // Keeps the access records of volumes in step with the services that mount them.
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../../../common/api/access/roles.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { conflict } from '../../../../common/base/errors.ts';
 import { belongsTo, includesStack, shareRemedy } from '../../../../common/data/volume-origin.ts';
 import { STAMPS_FEATURE_LEVEL } from '../../../../common/data/volume-stamp.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
@@ -124,11 +125,8 @@ function refuseTakenVolume(tx: ReadTx, access: VolumeAccess, use: StoredMount): 
     mounts.some((one) => one.stack === owner && !isGrant(one)),
   );
   if (!isTaken || includesStack(sharedWith(access, originsOf(tx, id)), stack)) return;
-  throw new SwarmError(
-    'SWM_CONFLICT',
+  throw conflict(
     `volume ${id} ${belongsTo(owner)}: ${shareRemedy(id, stack)}`,
-    {
-      hint: 'To keep the data of the two stacks apart, give this volume another name.',
-    },
+    'To keep the data of the two stacks apart, give this volume another name.',
   );
 }

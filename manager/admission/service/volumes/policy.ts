@@ -1,6 +1,6 @@
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
-import { SwarmError } from '../../../../common/base/errors.ts';
+import { invalid } from '../../../../common/base/errors.ts';
 import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../../common/data/volume-policy.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
@@ -99,7 +99,7 @@ function validatePolicy(spec: ServiceSpec, mount: Mount): void {
   const refuse = (reason: string) => {
     const setting = `${VOLUME_POLICY_LABEL}=${abbreviate(label, SHOWN_LENGTH)}`;
     const message = `invalid mount of ${mount.target}: ${setting} ${reason}`;
-    return new SwarmError('SWM_INVALID_ARGUMENT', message);
+    return invalid(message);
   };
   const policy = labelledPolicy(mount);
   if (!policy) throw refuse('must be pin, prefer or any');
