@@ -12,7 +12,6 @@ export {
 } from './describe/entry.ts';
 export { describeMessage } from './describe/message.ts';
 export { entryTypeName, messageTypeName, nodeName, stateName } from './describe/names.ts';
-export { describeProgress } from './describe/progress.ts';
 export { describeHardState, describeReady, describeSoftState } from './describe/ready.ts';
 export { describeStatus } from './describe/status.ts';
 export { entriesSize, entrySize, isConfChange, NO_LIMIT, payloadSize } from './entry.ts';
@@ -30,4 +29,5 @@ export {
 export { RawNode } from './raw-node.ts';
 export { EMPTY_HARD_STATE, MemoryStorage } from './storage.ts';
 export { EMPTY_CONF_STATE } from './tracker/config.ts';
+export { describeProgress } from './tracker/describe.ts';
 export * from './types.ts';

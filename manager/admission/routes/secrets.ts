@@ -1,7 +1,17 @@
 // Validates the content of the secrets that routes use. Each function throws SWM_INVALID_ARGUMENT.
 import type { X509Certificate } from 'node:crypto';
 import { invalid } from '../../../common/base/errors.ts';
+import {
+  type Chain,
+  certificatesOf,
+  FLAWS,
+  type Flaw,
+  flawOf,
+  intermediatesOf,
+  parseChain,
+} from '../../../common/edge/routes/chain.ts';
 import { parseHtpasswd } from '../../../common/edge/routes/htpasswd.ts';
+import { checkCertificate, checkValidity, readKeyPair } from '../../../common/edge/routes/pem.ts';
 import {
   ROUTE_LIFETIMES_FEATURE_LEVEL,
   type Route,
@@ -11,21 +21,7 @@ import { decodeLossy } from '../../../common/formats/text-file.ts';
 import type { SecretSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { storedVersions, versionIn } from '../../model/file-versions.ts';
 import { supportsLevel } from '../../model/nodes/cluster-level.ts';
-import {
-  type Chain,
-  certificatesOf,
-  FLAWS,
-  type Flaw,
-  flawOf,
-  intermediatesOf,
-  parseChain,
-} from '../../model/routes/certificates/chain.ts';
 import { servedCertificate } from '../../model/routes/certificates/host-certificate.ts';
-import {
-  checkCertificate,
-  checkValidity,
-  readKeyPair,
-} from '../../model/routes/certificates/pem.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';

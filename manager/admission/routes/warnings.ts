@@ -1,9 +1,9 @@
 import { closestWord } from '../../../common/base/spelling.ts';
 import { truncatedList } from '../../../common/base/text.ts';
+import { FLAWS, type Flaw } from '../../../common/edge/routes/chain.ts';
 import { ROUTES_LABEL, routeName, wildcardOf } from '../../../common/edge/routes/route.ts';
 import { longestMatch } from '../../../common/edge/routes/target.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { FLAWS, type Flaw } from '../../model/routes/certificates/chain.ts';
 import { hostSourceOf } from '../../model/routes/certificates/host-certificate.ts';
 import { certificateIn } from '../../model/routes/certificates/secret-certificate.ts';
 import { acmeSpecOf, DEFAULT_ACME } from '../../model/routes/config.ts';

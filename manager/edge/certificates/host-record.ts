@@ -1,5 +1,6 @@
 // Decides what a host's record should be, given its routes. Only issuing is left to the controller.
 import { isDeepStrictEqual } from 'node:util';
+import { coversHost } from '../../../common/edge/routes/pem.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import { HostCertificate, type IssuedCertificate } from '../../../proto/gen/swarm/routes.ts';
 import { storedVersions } from '../../model/file-versions.ts';
@@ -15,7 +16,6 @@ import {
   wildcardRecord,
   withoutSecret,
 } from '../../model/routes/certificates/host-certificate.ts';
-import { coversHost } from '../../model/routes/certificates/pem.ts';
 import { certificateSourceOf, timeOf } from '../../model/routes/certificates/schedule.ts';
 import { certificateIn, seriesOfCopy } from '../../model/routes/certificates/secret-certificate.ts';
 import { routesOfHost, type ServiceRoute } from '../../model/routes/hosts.ts';

@@ -1,4 +1,5 @@
 import { createPrivateKey, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { readKeyPair } from '../../../common/edge/routes/pem.ts';
 import type { KeyPair } from '../../../proto/gen/swarm/routes.ts';
 import {
   generateKeyPair,
@@ -6,7 +7,6 @@ import {
   SIGNING_ALGORITHM,
   x509,
 } from '../../access/ca/pki/x509.ts';
-import { readKeyPair } from '../../model/routes/certificates/pem.ts';
 import { DAY_MS, HOUR_MS } from '../../model/routes/certificates/schedule.ts';
 import type { AccountKey, Leaf, Pki } from './ports.ts';
 

@@ -1,9 +1,9 @@
 /** A node's status as text. */
 
+import { describeProgress } from '../tracker/describe.ts';
 import type { Status } from '../types.ts';
 import { describeConfState } from './entry.ts';
 import { nodeName, stateName } from './names.ts';
-import { describeProgress } from './progress.ts';
 
 /**
  *     2 StateLeader Term:3 Vote:2 Commit:14 Applied:14 Lead:2

@@ -10,8 +10,8 @@
  * Invariants: 0 <= match < next; in Snapshot, next === pendingSnapshot + 1.
  */
 
-import { describeProgress } from '../describe/progress.ts';
 import { NONE, type ProgressState, type ProgressStatus } from '../types.ts';
+import { describeProgress } from './describe.ts';
 import type { Inflights } from './inflights.ts';
 
 export class Progress {

@@ -3,10 +3,10 @@
 import type { Finding, FindingKind, ObjectRef } from '../../../../common/api/health/findings.ts';
 import type { ApiCertificate } from '../../../../common/api/routes.ts';
 import { shellWord } from '../../../../common/base/text.ts';
+import { FLAWS } from '../../../../common/edge/routes/chain.ts';
 import { type Route, routeName } from '../../../../common/edge/routes/route.ts';
 import type { Node, Service } from '../../../../proto/gen/swarm/objects.ts';
 import { backendsOf } from '../../../model/routes/backends.ts';
-import { FLAWS } from '../../../model/routes/certificates/chain.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { acmeSpecOf, entryListenersOf, isEntryNode } from '../../../model/routes/config.ts';
 import {

@@ -1,11 +1,16 @@
 import { errorMessage } from '../../../../common/base/errors.ts';
+import {
+  type Chain,
+  flawOf,
+  intermediatesOf,
+  parseChain,
+} from '../../../../common/edge/routes/chain.ts';
+import { readKeyPair } from '../../../../common/edge/routes/pem.ts';
 import type { Secret } from '../../../../proto/gen/swarm/objects.ts';
 import { IssuedCertificate, type RouteSecret } from '../../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { versionIn } from '../../file-versions.ts';
 import { nameOf } from '../../specs/specs.ts';
-import { type Chain, flawOf, intermediatesOf, parseChain } from './chain.ts';
-import { readKeyPair } from './pem.ts';
 
 const SOURCE_PREFIX = 'secret:';
 

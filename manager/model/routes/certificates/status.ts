@@ -1,9 +1,9 @@
 import type { ApiCertificate } from '../../../../common/api/routes.ts';
+import { FLAWS, type Flaw } from '../../../../common/edge/routes/chain.ts';
 import type { IssuedCertificate, RouteSecret } from '../../../../proto/gen/swarm/routes.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { acmeSpecOf } from '../config.ts';
 import { routesOfHost } from '../hosts.ts';
-import { FLAWS, type Flaw } from './chain.ts';
 import { hostSourceOf, isPlain, servedCertificate } from './host-certificate.ts';
 import {
   acmeBlocker,

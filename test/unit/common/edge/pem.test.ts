@@ -6,10 +6,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { test } from 'node:test';
-import {
-  checkCertificate,
-  readKeyPair,
-} from '../../../../manager/model/routes/certificates/pem.ts';
+import { checkCertificate, readKeyPair } from '../../../../common/edge/routes/pem.ts';
 import fc from '../../../support/fast-check.ts';
 import { issue, pemFor } from '../../../support/route-secrets.ts';
 

@@ -2,12 +2,12 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { invalid } from '../../../../common/base/errors.ts';
-import { elide } from '../../../../common/base/text.ts';
-import { rewrappedBlocks } from '../../../../common/formats/pem.ts';
-import { checkLimit } from '../../../../common/limits/limit.ts';
-import { ROUTE_LIMITS } from '../../../../common/limits/routes.ts';
-import type { KeyPair } from '../../../../proto/gen/swarm/routes.ts';
+import type { KeyPair } from '../../../proto/gen/swarm/routes.ts';
+import { invalid } from '../../base/errors.ts';
+import { elide } from '../../base/text.ts';
+import { rewrappedBlocks } from '../../formats/pem.ts';
+import { checkLimit } from '../../limits/limit.ts';
+import { ROUTE_LIMITS } from '../../limits/routes.ts';
 import { isIssuedBy } from './chain.ts';
 
 const ENCRYPTED = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: *4,ENCRYPTED/;

@@ -2,8 +2,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
-import { splitPemBundle } from '../../../../common/formats/pem.ts';
-import type { KeyPair } from '../../../../proto/gen/swarm/routes.ts';
+import type { KeyPair } from '../../../proto/gen/swarm/routes.ts';
+import { splitPemBundle } from '../../formats/pem.ts';
 
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const ANY_USAGE = '2.5.29.37.0';
