@@ -7,7 +7,7 @@ import { fieldChanges } from '../../common/stacks/spec-changes.ts';
 import { get, post } from '../api.ts';
 import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';
-import { ErrorMessage } from '../ui/basics.tsx';
+import { Pending } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
 import { FieldDiff } from '../ui/diff.tsx';
 import { useResource } from '../ui/requests.ts';
@@ -134,7 +134,7 @@ export function RollBack({ service }: Props) {
 
 function RollbackPreview({ path }: { path: string }) {
   const { value, error } = useResource<ServiceObject>(path);
-  if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
+  if (!value) return <Pending error={error} />;
   const fields = fieldChanges(value.Spec, previousSpecOf(value));
   return (
     <>

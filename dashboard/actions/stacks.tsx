@@ -1,4 +1,5 @@
 // The rollback of a stack, with a preview of its plan.
+
 import { useEffect } from 'preact/hooks';
 import type {
   StackObject,
@@ -7,7 +8,7 @@ import type {
 } from '../../common/api/stacks/stack.ts';
 import { describeStackData, notableData } from '../../common/stacks/data-text.ts';
 import { post } from '../api.ts';
-import { Banner, ErrorMessage } from '../ui/basics.tsx';
+import { Banner, Pending } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
 import { StackDiff } from '../ui/diff.tsx';
 import { useRequest } from '../ui/requests.ts';
@@ -31,7 +32,7 @@ export function RollBackStack({ stack, revision }: { stack: StackObject; revisio
 function PlanPreview({ stack, load }: { stack: string; load: () => Promise<StackPlan> }) {
   const { value, error, start } = useRequest<StackPlan>();
   useEffect(() => start(load), []);
-  if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Planning…</p>;
+  if (!value) return <Pending error={error} label="Planning…" />;
   const data = notableData(value);
   return (
     <>

@@ -1,4 +1,5 @@
 // The pages that create and edit a service.
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { isAllowed } from '../../common/api/access/roles.ts';
@@ -7,7 +8,7 @@ import type { ServiceObject } from '../../common/api/docker/objects.ts';
 import { errorMessage } from '../../common/base/errors.ts';
 import { ApiError, onSessionEnd } from '../connection/index.ts';
 import { href, NEW_SERVICE, parseRoute } from '../state/route.ts';
-import { Banner, Card, Empty, ErrorMessage, PageHeader } from '../ui/basics.tsx';
+import { Banner, EmptyCard, PageHeader, Pending } from '../ui/basics.tsx';
 import { useAllowed, useCaller, useMayCreate } from '../ui/context.ts';
 import { useRequest, useResource } from '../ui/requests.ts';
 import { checkForm, locateRefusal } from './errors.ts';
@@ -41,7 +42,7 @@ export function NewService() {
 export function EditService({ service: { id, stack } }: { service: ServiceRow }) {
   const caller = useCaller();
   const { value, error } = useResource<ServiceObject>(`/services/${id}`);
-  if (!value) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
+  if (!value) return <Pending error={error} />;
   // The owner can differ from the label. The spec is then redacted, and must not become input.
   if (!isAllowed(caller, 'deploy', value.Owner?.Stack ?? stack)) return <NotAllowed />;
   return (
@@ -64,9 +65,7 @@ export function EditService({ service: { id, stack } }: { service: ServiceRow })
 
 function NotAllowed() {
   return (
-    <Card>
-      <Empty title="Not allowed">This needs the role deployer in the service's stack.</Empty>
-    </Card>
+    <EmptyCard title="Not allowed">This needs the role deployer in the service's stack.</EmptyCard>
   );
 }
 

@@ -27,12 +27,8 @@ export interface LogsProps {
   readonly taskName?: (taskId: string) => string | undefined;
 }
 
-/** The logs of all tasks of a service, merged by time. */
-export function Logs(props: LogsProps) {
-  return <ServiceLogs key={props.service} {...props} />;
-}
-
-function ServiceLogs({ service, taskName, isOnline }: LogsProps) {
+/** The logs of all tasks of a service, merged by time. Give it the service as its `key`. */
+export function Logs({ service, taskName, isOnline }: LogsProps) {
   const [attempt, setAttempt] = useState(0);
   const [search, setSearch] = useState('');
   const [limit, setLimit] = useState(PAGE_LINES);

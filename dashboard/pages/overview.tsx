@@ -1,8 +1,9 @@
 // The first page: what is wrong, then the size and load of the swarm.
+
 import { plural } from '../state/format.ts';
 import { href } from '../state/route.ts';
 import { SEVERITY_TONES } from '../state/status.ts';
-import { Banner, Card, Empty, PageHeader } from '../ui/basics.tsx';
+import { Banner, EmptyCard, PageHeader } from '../ui/basics.tsx';
 import { UsageCharts } from '../ui/charts.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { Findings } from './findings.tsx';
@@ -68,14 +69,12 @@ function Summary() {
         <Tile section="services" label="Tasks running" count={sum('running')} of={sum('desired')} />
       </div>
       {swarm.tables.services.size === 0 && (
-        <Card>
-          <Empty
-            title="Nothing is deployed yet"
-            command="swarmctl stack deploy -f compose.yaml NAME"
-          >
-            Deploy a Compose file, and its services appear here.
-          </Empty>
-        </Card>
+        <EmptyCard
+          title="Nothing is deployed yet"
+          command="swarmctl stack deploy -f compose.yaml NAME"
+        >
+          Deploy a Compose file, and its services appear here.
+        </EmptyCard>
       )}
       {swarm.tables.stacks.size > 0 && <StackList title="Stacks" />}
       <UsageCharts

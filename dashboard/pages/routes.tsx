@@ -5,7 +5,7 @@ import type { ApiCertificate, ApiRoute } from '../../common/api/routes.ts';
 import type { Route } from '../state/route.ts';
 import { stateStatus } from '../state/status.ts';
 import { trafficOf } from '../state/traffic.ts';
-import { Badge, Card, ErrorMessage, Facts, NotFound, PageHeader } from '../ui/basics.tsx';
+import { Badge, Card, ErrorMessage, Facts, NotFound, PageHeader, Pending } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { StackLink } from '../ui/links.tsx';
 import { usePolled } from '../ui/requests.ts';
@@ -62,7 +62,7 @@ export function RoutePage({ section, id }: Route) {
   const why = usePolled<Diagnosis>(
     route && `/findings?type=host&object=${encodeURIComponent(route.Host + route.Path)}`,
   );
-  if (!routes) return error ? <ErrorMessage error={error} /> : <p aria-busy="true">Loading…</p>;
+  if (!routes) return <Pending error={error} />;
   if (!route) return <NotFound noun="route" section={section} />;
   const checks = why.value?.checks?.map(({ name, state, summary }) => [
     checkLabel(name),

@@ -4,7 +4,7 @@ import type { ObjectOwner } from '../../common/api/access/owners.ts';
 import { versionOf } from '../../common/workloads/file-versions.ts';
 import { compareNames } from '../state/format.ts';
 import type { Route } from '../state/route.ts';
-import { Empty, Lines, Note, PageHeader, Pending, Time, Wrapped } from '../ui/basics.tsx';
+import { Empty, Lines, Note, PageHeader, Pending, RowName, Time } from '../ui/basics.tsx';
 import { useSwarm } from '../ui/context.ts';
 import { ServiceLink, StackLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
@@ -65,14 +65,7 @@ function FileList({ kind, filter }: { kind: keyof typeof KINDS; filter: string }
         [Spec.Name, Owner.Stack, ...namesOf(ServiceIDs)].join(' ')
       }
       columns={[
-        {
-          title: 'Name',
-          cell: ({ Spec }) => (
-            <span class="name">
-              <Wrapped text={Spec.Name} />
-            </span>
-          ),
-        },
+        { title: 'Name', cell: ({ Spec }) => <RowName text={Spec.Name} /> },
         { title: 'Version', cell: ({ version }) => version },
         {
           title: 'Used by',

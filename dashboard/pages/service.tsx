@@ -9,18 +9,18 @@ import { commandLine } from '../../common/stacks/plan-values.ts';
 import { fieldChanges } from '../../common/stacks/spec-changes.ts';
 import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
-import { Logs } from '../logs/index.ts';
+import { Logs } from '../logs/logs.tsx';
 import { hasMetrics, Metrics } from '../metrics/service-metrics.tsx';
 import { previousSpecOf } from '../state/autoscale.ts';
 import { compareNames, cpuText, labelsText, portText, withoutDigest } from '../state/format.ts';
 import { lookUp } from '../state/names.ts';
 import type { Route } from '../state/route.ts';
 import { rolloutStatus, serviceStatus } from '../state/status.ts';
-import { Terminal } from '../terminal/index.ts';
+import { Terminal } from '../terminal/terminal.tsx';
 import {
   Banner,
   Card,
-  Empty,
+  EmptyCard,
   ErrorMessage,
   Facts,
   NotFound,
@@ -187,7 +187,9 @@ function ServiceLogs({ service }: Props) {
     const task = swarm.tables.tasks.get(id);
     return task && swarm.taskName(task);
   };
-  return <Logs service={service.id} taskName={taskName} isOnline={!swarm.outage} />;
+  return (
+    <Logs key={service.id} service={service.id} taskName={taskName} isOnline={!swarm.outage} />
+  );
 }
 
 /** Opens only on request: an exec is audited, and visiting a link must not start one. */
@@ -214,9 +216,7 @@ function TaskTerminal({ service }: Props) {
   return (
     <>
       {choices.length === 0 ? (
-        <Card>
-          <Empty title="No running task">A terminal needs a running container.</Empty>
-        </Card>
+        <EmptyCard title="No running task">A terminal needs a running container.</EmptyCard>
       ) : (
         <form class="toolbar" onSubmit={open}>
           <select name="container" aria-label="Task">

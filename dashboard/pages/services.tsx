@@ -3,7 +3,7 @@ import { spacedBinarySize } from '../../common/formats/units.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
 import { isRollingOut, serviceStatus } from '../state/status.ts';
-import { Badge, Empty, Lines, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
+import { Badge, Empty, Lines, NameLink, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
 import { Meter } from '../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../ui/context.ts';
 import { ServiceLink, StackLink } from '../ui/links.tsx';
@@ -85,9 +85,7 @@ export function Memory({ id }: { id: string }) {
 export function Endpoints({ id }: { id: string }) {
   const { routes = [], ports = [] } = useSwarm().tables.services.get(id) ?? {};
   const links = routes.map((name) => (
-    <a key={name} href={href('routes', name)}>
-      <Wrapped text={name} />
-    </a>
+    <NameLink key={name} href={href('routes', name)} text={name} />
   ));
   const published = ports.map(portText).map((text) => <code key={text}>{text}</code>);
   return <Lines items={[...links, ...published]} />;

@@ -1,4 +1,5 @@
 // Users and their credentials. A token itself is never stored.
+
 import type { UserCredential, UserObject } from '../../common/api/access/users.ts';
 import { compareNames, plural } from '../state/format.ts';
 import { href, type Route } from '../state/route.ts';
@@ -9,11 +10,11 @@ import {
   Empty,
   Facts,
   Lines,
+  NameLink,
   NotFound,
   PageHeader,
   Pending,
   Time,
-  Wrapped,
 } from '../ui/basics.tsx';
 import { StackLink } from '../ui/links.tsx';
 import { List } from '../ui/list.tsx';
@@ -47,11 +48,7 @@ function UserList({ users }: { users: readonly UserObject[] }) {
       columns={[
         {
           title: 'User',
-          cell: ({ Spec }) => (
-            <a href={href('users', Spec.Name)}>
-              <Wrapped text={Spec.Name} />
-            </a>
-          ),
+          cell: ({ Spec }) => <NameLink href={href('users', Spec.Name)} text={Spec.Name} />,
         },
         { title: 'Status', cell: (user) => <Badge {...statusOf(user)} /> },
         { title: 'Role', cell: ({ Spec }) => Spec.Role },

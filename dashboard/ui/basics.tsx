@@ -49,6 +49,23 @@ export function Wrapped({ text }: { text: string }) {
   return <span>{parts.flatMap((part, index) => [index > 0 && <wbr key={index} />, part])}</span>;
 }
 
+/** The name in a table's first column, if it is not a link. */
+export function RowName({ text }: { text: string }) {
+  return (
+    <span class="name">
+      <Wrapped text={text} />
+    </span>
+  );
+}
+
+export function NameLink(props: { href: string; text: string }) {
+  return (
+    <a href={props.href}>
+      <Wrapped text={props.text} />
+    </a>
+  );
+}
+
 /** A remark below the main text of a table cell. */
 export function Note({ text }: { text: string | undefined }) {
   return text ? <span class="wrap muted small">{text}</span> : null;
@@ -115,6 +132,14 @@ export function Empty(props: Parent & { title: string; command?: string }) {
   );
 }
 
+export function EmptyCard(props: Parent & { title: string; command?: string }) {
+  return (
+    <Card>
+      <Empty {...props} />
+    </Card>
+  );
+}
+
 /** `section` is the list that a detail page belongs to; the children are its actions. */
 export function PageHeader(props: Parent & { title: string; section?: string; status?: Status }) {
   const { title, section, status, children } = props;
@@ -141,9 +166,7 @@ export function NotFound({ noun, section }: { noun: string; section?: string }) 
   return (
     <>
       <PageHeader title={`No such ${noun}`} section={section} />
-      <Card>
-        <Empty title={`This ${noun} does not exist`}>It may have been removed.</Empty>
-      </Card>
+      <EmptyCard title={`This ${noun} does not exist`}>It may have been removed.</EmptyCard>
     </>
   );
 }
@@ -152,9 +175,7 @@ export function NotAllowed(props: { title: string; section?: string; requires: R
   return (
     <>
       <PageHeader title={props.title} section={props.section} />
-      <Card>
-        <Empty title="Not allowed">This page requires the role {props.requires}.</Empty>
-      </Card>
+      <EmptyCard title="Not allowed">This page requires the role {props.requires}.</EmptyCard>
     </>
   );
 }

@@ -1,19 +1,16 @@
 // Links to objects. An object that no longer exists is plain text.
+
 import { refOf } from '../state/names.ts';
 import { href } from '../state/route.ts';
 import { stackStatus } from '../state/status.ts';
-import { Wrapped } from './basics.tsx';
+import { NameLink, Wrapped } from './basics.tsx';
 import { useSwarm } from './context.ts';
 
 export function NodeLink({ id }: { id: string }) {
   const swarm = useSwarm();
   const name = swarm.nodeName(id);
   if (!swarm.tables.nodes.get(id)) return <span class="muted">{name || '–'}</span>;
-  return (
-    <a href={href('nodes', refOf(swarm.tables.nodes, id))}>
-      <Wrapped text={name} />
-    </a>
-  );
+  return <NameLink href={href('nodes', refOf(swarm.tables.nodes, id))} text={name} />;
 }
 
 export function ServiceLink({ id = '', label }: { id: string | undefined; label?: string }) {
@@ -21,19 +18,13 @@ export function ServiceLink({ id = '', label }: { id: string | undefined; label?
   const service = services.get(id);
   if (!service) return label ?? id.slice(0, 12);
   const section = jobs.get(id) ? 'jobs' : 'services';
-  return (
-    <a href={href(section, refOf(services, id))}>
-      <Wrapped text={label ?? service.name} />
-    </a>
-  );
+  return <NameLink href={href(section, refOf(services, id))} text={label ?? service.name} />;
 }
 
 export function NetworkLink({ id }: { id: string }) {
   const { networks } = useSwarm().tables;
   return (
-    <a href={href('networks', refOf(networks, id))}>
-      <Wrapped text={networks.get(id)?.name ?? ''} />
-    </a>
+    <NameLink href={href('networks', refOf(networks, id))} text={networks.get(id)?.name ?? ''} />
   );
 }
 

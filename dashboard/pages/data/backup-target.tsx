@@ -1,10 +1,11 @@
 // The backups in one target, or those of one volume. Each listing runs restic, so it refreshes only on request.
+
 import { useState } from 'preact/hooks';
 import type { BackupObject } from '../../../common/api/data/backups.ts';
 import { noteOf, shortBackupId } from '../../../common/data/backups/text.ts';
 import { spacedBinarySize } from '../../../common/formats/units.ts';
 import type { Route } from '../../state/route.ts';
-import { Empty, NotAllowed, Note, PageHeader, Pending, Time, Wrapped } from '../../ui/basics.tsx';
+import { Empty, NotAllowed, Note, PageHeader, Pending, RowName, Time } from '../../ui/basics.tsx';
 import { useMayCreate } from '../../ui/context.ts';
 import { StackLink } from '../../ui/links.tsx';
 import { List } from '../../ui/list.tsx';
@@ -40,9 +41,7 @@ export function BackupTargetPage({ section, id: target, tab: volume }: Route) {
               title: 'Data',
               cell: (backup) => (
                 <>
-                  <span class="name">
-                    <Wrapped text={backup.Volume || 'Cluster state'} />
-                  </span>
+                  <RowName text={backup.Volume || 'Cluster state'} />
                   <Note text={noteOf(backup)} />
                 </>
               ),

@@ -7,7 +7,17 @@ import { backupSeries, type Series } from '../../state/backups.ts';
 import { percent, shortDuration } from '../../state/format.ts';
 import { href } from '../../state/route.ts';
 import { stateStatus } from '../../state/status.ts';
-import { Badge, Card, Empty, Note, PageHeader, Pending, Time, Wrapped } from '../../ui/basics.tsx';
+import {
+  Badge,
+  Card,
+  Empty,
+  NameLink,
+  Note,
+  PageHeader,
+  Pending,
+  RowName,
+  Time,
+} from '../../ui/basics.tsx';
 import { Meter } from '../../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../../ui/context.ts';
 import { List } from '../../ui/list.tsx';
@@ -74,9 +84,7 @@ function SeriesList({ series, target }: { series: readonly Series[]; target: str
           title: 'Data',
           cell: ({ volume, target, error }) => (
             <>
-              <a href={href('backups', target, volume)}>
-                <Wrapped text={volume || 'Cluster state'} />
-              </a>
+              <NameLink href={href('backups', target, volume)} text={volume || 'Cluster state'} />
               {/* The remedy follows the first line, and is in the finding. */}
               <Note text={error?.split('\n')[0]} />
             </>
@@ -125,9 +133,7 @@ function RunList({ runs }: { runs: readonly BackupRunObject[] }) {
           title: 'Run',
           cell: (run) => (
             <>
-              <span class="name">
-                <Wrapped text={runTitle(run)} />
-              </span>
+              <RowName text={runTitle(run)} />
               <Note
                 text={[run.Error?.split('\n')[0], ...run.Warnings].filter(Boolean).join('\n')}
               />

@@ -19,6 +19,7 @@ import {
   ErrorMessage,
   Lines,
   PageHeader,
+  RowName,
   Time,
   Wrapped,
 } from '../../ui/basics.tsx';
@@ -60,14 +61,7 @@ export function Volumes({ id }: Route) {
           [Name, Node.Name, State, ...Owners, ...Users].join(' ')
         }
         columns={[
-          {
-            title: 'Volume',
-            cell: ({ Name }) => (
-              <span class="name">
-                <Wrapped text={Name} />
-              </span>
-            ),
-          },
+          { title: 'Volume', cell: ({ Name }) => <RowName text={Name} /> },
           { title: 'Node', cell: ({ Node }) => <NodeLink id={Node.ID} /> },
           { title: 'State', cell: stateOf },
           { title: 'Home', isWideOnly: true, cell: ({ Home }) => Home ?? '–' },
@@ -166,14 +160,7 @@ function Protections({ rows }: { rows: readonly VolumeProtectionObject[] }) {
         [Volume, Standby?.Copy?.Node, Backup?.Target].join(' ')
       }
       columns={[
-        {
-          title: 'Volume',
-          cell: ({ Volume }) => (
-            <span class="name">
-              <Wrapped text={Volume} />
-            </span>
-          ),
-        },
+        { title: 'Volume', cell: ({ Volume }) => <RowName text={Volume} /> },
         { title: 'Standby copy', cell: standbyOf },
         { title: 'Last backup', cell: backupOf },
       ]}

@@ -1,11 +1,12 @@
 // A stack's revisions: what each changed, and the differences between any two.
+
 import type { FunctionComponent } from 'preact';
 import { useState } from 'preact/hooks';
 import type { StackChange, StackObject, StackRevision } from '../../../common/api/stacks/stack.ts';
 import { RollBackStack } from '../../actions/stacks.tsx';
 import { plural } from '../../state/format.ts';
 import { stateStatus } from '../../state/status.ts';
-import { Badge, Card, Empty, Pending, Time } from '../../ui/basics.tsx';
+import { Badge, Card, EmptyCard, Pending, Time } from '../../ui/basics.tsx';
 import { StackDiff } from '../../ui/diff.tsx';
 import { useResource } from '../../ui/requests.ts';
 
@@ -32,11 +33,9 @@ export function WithRevisions(props: {
   if (isManaged && !value) return <Pending error={error} />;
   if (isManaged && value?.[0]) return <View stack={stack} revisions={value.toReversed()} />;
   return (
-    <Card>
-      <Empty title="No revisions" command={`swarmctl stack deploy -f compose.yaml ${stack.Name}`}>
-        This stack was deployed with Docker's CLI, which records none. To start recording:
-      </Empty>
-    </Card>
+    <EmptyCard title="No revisions" command={`swarmctl stack deploy -f compose.yaml ${stack.Name}`}>
+      This stack was deployed with Docker's CLI, which records none. To start recording:
+    </EmptyCard>
   );
 }
 
@@ -77,14 +76,12 @@ export function Comparison({ stack, revisions }: RevisionsProps) {
   );
   if (!revisions[1]) {
     return (
-      <Card>
-        <Empty
-          title="Only one revision"
-          command={`swarmctl stack deploy -f compose.yaml ${stack.Name}`}
-        >
-          Each deploy that changes something adds one.
-        </Empty>
-      </Card>
+      <EmptyCard
+        title="Only one revision"
+        command={`swarmctl stack deploy -f compose.yaml ${stack.Name}`}
+      >
+        Each deploy that changes something adds one.
+      </EmptyCard>
     );
   }
   return (

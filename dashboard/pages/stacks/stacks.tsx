@@ -1,7 +1,7 @@
 import type { StackObject } from '../../../common/api/stacks/stack.ts';
 import { href } from '../../state/route.ts';
 import { stackStatus } from '../../state/status.ts';
-import { Badge, Empty, PageHeader, Time, Wrapped } from '../../ui/basics.tsx';
+import { Badge, Empty, NameLink, PageHeader, Time } from '../../ui/basics.tsx';
 import { Meter } from '../../ui/charts.tsx';
 import { useSwarm } from '../../ui/context.ts';
 import { List } from '../../ui/list.tsx';
@@ -35,11 +35,7 @@ export function StackList({ title }: { title?: string }) {
       columns={[
         {
           title: 'Stack',
-          cell: ({ Name }) => (
-            <a href={href('stacks', Name)}>
-              <Wrapped text={Name} />
-            </a>
-          ),
+          cell: ({ Name }) => <NameLink href={href('stacks', Name)} text={Name} />,
         },
         { title: 'Status', cell: (stack) => <Badge {...statusOf(stack)} /> },
         { title: 'Tasks', cell: tasksOf },
