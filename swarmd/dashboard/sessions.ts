@@ -4,6 +4,7 @@ import type { Caller } from '../../common/api/access/roles.ts';
 import { onAbort } from '../../common/async/abort.ts';
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { SwarmError } from '../../common/base/errors.ts';
+import { groupBy } from '../../common/base/group-by.ts';
 import { DASHBOARD_LIMITS } from '../../common/limits/dashboard.ts';
 import type { UserAuthenticator } from '../api/users/authenticator.ts';
 import { digestOf, type Login } from '../api/users/login.ts';
@@ -123,13 +124,8 @@ export class Sessions {
     const own = this.#where((login) => login.type === type && login.grant.caller.Name === user);
     if (own.length >= DASHBOARD_LIMITS.logins.max) return own[0];
     if (this.#entries.size < DASHBOARD_LIMITS.allLogins.max) return undefined;
-    const counts = new Map<string, number>();
-    for (const { login } of this.#entries.values()) {
-      const { Name } = login.grant.caller;
-      counts.set(Name, (counts.get(Name) ?? 0) + 1);
-    }
-    const most = Math.max(...counts.values());
-    return this.#where(({ grant }) => counts.get(grant.caller.Name) === most)[0];
+    const byUser = groupBy(this.#entries.values(), ({ login }) => login.grant.caller.Name);
+    return [...byUser.values()].sort((a, b) => b.length - a.length)[0]?.[0];
   }
 
   #insert(login: StoredLogin): void {

@@ -1,5 +1,5 @@
 import type { Problem } from '../../common/api/health/diagnostics.ts';
-import { append } from '../../common/base/group-by.ts';
+import { append, groupBy } from '../../common/base/group-by.ts';
 import type {
   NetworkPaths,
   PathCheck,
@@ -66,9 +66,6 @@ interface Fault {
   /** The earlier of the two directions' values. */
   readonly failingSince?: string | undefined;
 }
-
-export const problemsOf = (reports: readonly NodeReport[]): Problem[] =>
-  findingsOf(reports).map(({ problem }) => problem);
 
 /** The problems between the nodes of a network. One that a node has with all others is reported once. */
 export function findingsOf(reports: readonly NodeReport[]): Finding[] {
@@ -222,12 +219,9 @@ function isRecurring({ agoMs, times }: RepairedDrift): boolean {
 
 /** One problem per namespace. The host namespace has no name. */
 function recurrences(node: string, repairs: readonly RepairedDrift[]): Problem[] {
-  const found = repairs.filter(isRecurring);
-  return [...new Set(found.map(({ netns }) => netns))].map((netns) => {
-    const where = netns ? `${node}, in namespace ${netns}` : node;
-    const own = found.filter((one) => one.netns === netns);
-    return recurringDrift(where, own);
-  });
+  return [...groupBy(repairs.filter(isRecurring), ({ netns }) => netns)].map(([netns, own]) =>
+    recurringDrift(netns ? `${node}, in namespace ${netns}` : node, own),
+  );
 }
 
 /** One finding per blocked port, to be traced to the first node that blocks it. */
@@ -330,3 +324,44 @@ export function mtuProblem(between: string, largest: number, underlay: Underlay)
 
 const sentence = (text: string): string =>
   `${text[0]?.toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
+
+export interface Symptom {
+  readonly problem: Problem;
+  /** Problems of one `kind` differ only in `where` they were observed. */
+  readonly repeat?: { readonly kind: string; readonly where: string };
+}
+
+interface Group {
+  readonly cause: Problem;
+  readonly effects: Set<string>;
+  readonly places: Set<string>;
+}
+
+/** Merges problems that have the same cause, and repeats of a problem whose cause is unknown. */
+export function groupedByCause(
+  all: readonly (Symptom & { readonly causes: readonly Problem[] })[],
+): Problem[] {
+  const groups = new Map<string, Group>();
+  const groupOf = (key: string, cause: Problem): Group => {
+    const group = groups.get(key) ?? { cause, effects: new Set(), places: new Set() };
+    groups.set(key, group);
+    return group;
+  };
+  for (const { causes, problem, repeat } of all) {
+    const [first] = causes.map((cause) => groupOf(causeKey(cause), cause));
+    if (first) first.effects.add(problem.what);
+    else groupOf(repeat?.kind ?? problem.what, problem).places.add(repeat?.where ?? '');
+  }
+  return [...groups.values()].map(({ cause, effects, places }) => {
+    const [, ...others] = places;
+    const same = others.length > 0 ? [`The same applies to ${others.join(', ')}.`] : [];
+    return { ...cause, what: [...effects, cause.what, ...same].join(' ') };
+  });
+}
+
+/** One rule or route is one cause, whichever probe's addresses revealed it. */
+function causeKey({ what }: Problem): string {
+  return what
+    .replace(/, from \S+ to \S+$/, '.')
+    .replace(/(cannot send to|sends packets for|on the route to) \S+/, '$1');
+}

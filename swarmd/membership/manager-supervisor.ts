@@ -1,10 +1,6 @@
-import type { Clock, Timer } from '../../common/async/clock.ts';
-import type { Pacing } from '../../common/async/time-slices.ts';
+import type { Timer } from '../../common/async/clock.ts';
 import { errorMessage, isSwarmError } from '../../common/base/errors.ts';
-import type { Random } from '../../common/base/random.ts';
-import type { Logger } from '../../common/log/logger.ts';
 import {
-  type DataPorts,
   type KeyFile,
   Manager,
   type ManagerComponents,
@@ -20,18 +16,7 @@ import { WorkQueue } from './work-queue.ts';
 
 const RETRY_MS = 2_000;
 
-export interface ManagerSupervisorComponents extends Pacing, DataPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** This node's identity; its role decides whether a manager runs. */
-  readonly securityConfig: ManagerComponents['securityConfig'];
-  readonly gossip: NonNullable<ManagerComponents['gossip']>;
-  readonly acceptGossipTunnel?: ManagerComponents['acceptGossipTunnel'];
-  readonly acceptApiTunnel?: ManagerComponents['acceptApiTunnel'];
-  readonly onProposed?: ManagerComponents['onProposed'];
-  readonly acmeNetwork?: ManagerComponents['acmeNetwork'];
-  readonly sendProbe?: ManagerComponents['sendProbe'];
+export interface ManagerSupervisorComponents extends Omit<ManagerComponents, 'keys'> {
   readonly createManager?: (components: ManagerComponents, init: ManagerInit) => Manager;
 }
 

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { Clock, Timer } from '../../common/async/clock.ts';
+import type { Timer } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import { errorMessage, forbidden, SwarmError } from '../../common/base/errors.ts';
 import type { Random } from '../../common/base/random.ts';
@@ -63,7 +63,6 @@ const DESCRIPTION_DEBOUNCE_MS = 500;
 const RECALL_AFTER_MS = 2_000;
 
 export interface MembershipComponents extends Pacing {
-  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly engine: EngineApi;

@@ -24,7 +24,7 @@ const PLUGINS = [
   ...LOG_DRIVERS.map((name) => ({ type: 'Log', name })),
 ];
 
-export interface GossipAddresses {
+interface HostNetwork {
   readonly peerId: string;
   /** That this node has the key of the peer id. */
   readonly proof: Buffer;
@@ -32,9 +32,6 @@ export interface GossipAddresses {
   readonly dataPathAddr: string;
   readonly espNonce: Buffer;
   readonly wireguardKey: Buffer;
-}
-
-interface HostNetwork {
   readonly listeners?: readonly TcpListener[];
   readonly clones?: readonly string[] | undefined;
   readonly routes: readonly string[];
@@ -46,14 +43,7 @@ interface HostNetwork {
 /** What a node tells the managers of itself. */
 export function describeNode(
   system: SystemInfo,
-  {
-    routes,
-    portsInUse,
-    clones = [],
-    listeners = [],
-    publicAddresses = [],
-    ...gossip
-  }: GossipAddresses & HostNetwork,
+  { routes, portsInUse, clones = [], listeners = [], publicAddresses = [], ...gossip }: HostNetwork,
   tls: Pick<SecurityConfig, 'rootCaPem' | 'issuer'>,
 ): NodeDescription {
   const ips = gossip.addresses?.filter((ip) => ip !== gossip.dataPathAddr) ?? [];

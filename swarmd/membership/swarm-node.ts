@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../common/async/abort.ts';
+import { waitFor } from '../../common/async/abort.ts';
 import { conflict, errorMessage, isSwarmError, SwarmError } from '../../common/base/errors.ts';
 import {
   type ManagerApi,
@@ -322,17 +322,11 @@ export class SwarmNode implements SwarmNodeApi {
   /** Resolves once the first attempt to start succeeded; rejects when it failed. */
   async #attempted(signal: AbortSignal): Promise<void> {
     const status = this.#status;
-    let unsubscribe = () => {};
-    const attempted = new Promise<void>((resolve) => {
-      unsubscribe = this.onState(() => {
+    await waitFor(signal, (resolve) =>
+      this.onState(() => {
         if (status.phase !== 'pending') resolve();
-      });
-    });
-    try {
-      await unlessAborted(attempted, signal);
-    } finally {
-      unsubscribe();
-    }
+      }),
+    );
     if (status.phase === 'active') return;
     const message = `swarm component could not be started: ${status.error || status.phase}`;
     throw new SwarmError('SWM_UNAVAILABLE', message);

@@ -10,8 +10,8 @@ import { decodeCheckedText, encodeCheckedText } from '../../common/system/storag
 import { LOOPBACK_NETWORKS } from '../../worker/index.ts';
 import type { SystemInfo } from '../api/node-api.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
-import { ociRuntimesOf } from '../options/oci-runtimes.ts';
 import type { DaemonOptions } from '../options/options.ts';
+import { ociRuntimesOf } from '../options/options.ts';
 import { registrySettings } from '../options/registry-options.ts';
 
 const UNIFIED = '/sys/fs/cgroup/cgroup.controllers';

@@ -1,5 +1,4 @@
 export { EventLoopWatch } from './event-loop-watch.ts';
 export { metricsRoute, startMetricsListener } from './http.ts';
 export { NodeLoopProbe } from './loop-probe.ts';
-export { Metrics } from './metrics.ts';
-export { processFacts } from './process-facts.ts';
+export { Metrics, processFacts } from './metrics.ts';

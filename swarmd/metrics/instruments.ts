@@ -103,12 +103,11 @@ export function createInstruments(registry: Registry) {
         buckets: DELAY_BUCKETS,
         registers,
       }),
-      stretches: new Counter({
-        name: 'swarm_event_loop_stretches_total',
-        help: 'Event loop stalls longer than 50 ms, by cause.',
-        labelNames: ['cause'],
-        registers,
-      }),
+      stretches: counter(
+        'swarm_event_loop_stretches_total',
+        'Event loop stalls longer than 50 ms, by cause.',
+        'cause',
+      ),
       longest: gauge(
         'swarm_event_loop_delay_max_seconds',
         'Longest event loop delay since the last scrape, in seconds.',
@@ -180,39 +179,28 @@ export function createInstruments(registry: Registry) {
       tasks: gauge('swarm_store_tasks', 'Number of tasks, by observed state.', 'state'),
     },
     imageGc: {
-      removed: new Counter({
-        name: 'swarm_image_gc_removed_total',
-        help: 'Images removed by garbage collection.',
-        registers,
-      }),
-      reclaimed: new Counter({
-        name: 'swarm_image_gc_reclaimed_bytes_total',
-        help: 'Unpacked size of the layers removed by image garbage collection.',
-        registers,
-      }),
+      removed: counter('swarm_image_gc_removed_total', 'Images removed by garbage collection.'),
+      reclaimed: counter(
+        'swarm_image_gc_reclaimed_bytes_total',
+        'Unpacked size of the layers removed by image garbage collection.',
+      ),
     },
     network: {
-      repairs: new Counter({
-        name: 'swarm_network_repairs_total',
-        help: 'External changes to the network configuration that this node repaired, by kind.',
-        labelNames: ['kind'],
-        registers,
-      }),
+      repairs: counter(
+        'swarm_network_repairs_total',
+        'External changes to the network configuration that this node repaired, by kind.',
+        'kind',
+      ),
     },
     logs: {
-      dropped: new Counter({
-        name: 'swarm_log_lines_dropped_total',
-        help: 'Container log lines that were not written or delivered, by log driver.',
-        labelNames: ['driver'],
-        registers,
-      }),
+      dropped: counter(
+        'swarm_log_lines_dropped_total',
+        'Container log lines that were not written or delivered, by log driver.',
+        'driver',
+      ),
     },
     process: {
-      cpu: new Counter({
-        name: 'process_cpu_seconds_total',
-        help: 'CPU time used by the daemon, in seconds.',
-        registers,
-      }),
+      cpu: counter('process_cpu_seconds_total', 'CPU time used by the daemon, in seconds.'),
       start: gauge(
         'process_start_time_seconds',
         'Start time of the daemon, in seconds since the Unix epoch.',

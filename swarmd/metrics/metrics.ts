@@ -20,22 +20,11 @@ const HELP = {
   swarm_route_backends: 'Ready tasks to which this node sends the requests for a route.',
 } as const;
 
-/** Of the process. */
-export interface ProcessFacts {
-  readonly cpuSeconds: number;
-  /** Seconds of Unix. */
-  readonly startedAt: number;
-  readonly rss: number;
-  readonly heapUsed: number;
-  readonly heapTotal: number;
-  readonly external: number;
-}
-
 export interface MetricsComponents extends Pacing {
   /** While this node is a manager. */
   readonly manager: () => ManagerApi | undefined;
   readonly proxy?: () => EntryProxy | undefined;
-  readonly process: () => ProcessFacts;
+  readonly process: typeof processFacts;
   /** When this node's certificate expires, in milliseconds; undefined outside a swarm. */
   readonly certificateExpiry?: () => number | undefined;
   /** Of this machine and its containers; once there is an engine. */
@@ -212,4 +201,12 @@ async function proxyMetrics(pacing: Pacing, proxy: EntryProxy | undefined): Prom
     if (slices.isUsedUp) await slices.next();
   }
   return samples.format();
+}
+
+/** What this process knows of itself. `startedAt` is in Unix seconds. */
+export function processFacts() {
+  const { user, system } = process.cpuUsage();
+  const { rss, heapUsed, heapTotal, external } = process.memoryUsage();
+  const startedAt = Math.round(performance.timeOrigin) / 1000;
+  return { cpuSeconds: (user + system) / 1e6, startedAt, rss, heapUsed, heapTotal, external };
 }

@@ -124,11 +124,6 @@ export function socketPaths(
   return [...own, ...passed.map(({ path }) => path)];
 }
 
-/** Throws SWM_INVALID_ARGUMENT for what is no address to serve the API on. */
-export function checkHost(text: string): void {
-  parseHost(text);
-}
-
 /** Served to all users of this machine, instead of to those who may open a file. */
 export function isPlainTcp(address: ListenAddress): boolean {
   return address.kind === 'tcp' && !address.tls;
@@ -164,7 +159,8 @@ type Host =
   | { readonly kind: 'tcp'; readonly host: string; readonly port: number }
   | { readonly kind: 'passed' };
 
-function parseHost(text: string): Host {
+/** Throws SWM_INVALID_ARGUMENT for an address that the API cannot listen on. */
+export function parseHost(text: string): Host {
   if (text === 'fd://') return { kind: 'passed' };
   const [, path] = /^unix:\/\/(\/.+)$/.exec(text) ?? [];
   if (path) return { kind: 'unix', path };

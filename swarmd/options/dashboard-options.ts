@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { invalid } from '../../common/base/errors.ts';
-import { isDnsName } from '../../common/net/certificate-names.ts';
 import { type HostPort, splitHostPort } from '../machine/addresses.ts';
 import { DaemonOption } from './daemon-option.ts';
+import { checkName } from './user-api-options.ts';
 
 const DEFAULT_PORT = 8443;
 
@@ -66,9 +66,4 @@ function addressOf(text: string): HostPort {
   throw invalid(
     `invalid dashboard address ${text}: expected IP:port, such as 0.0.0.0:${DEFAULT_PORT}`,
   );
-}
-
-function checkName(name: string): void {
-  if (!isDnsName(name) && !isIP(name))
-    throw invalid(`${name} is neither a DNS name nor an IP address`);
 }

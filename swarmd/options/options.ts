@@ -6,7 +6,7 @@ import { PflagCommand } from '../../common/formats/flags/pflag-command.ts';
 import { isPort } from '../../common/net/port.ts';
 import { CDI_SPEC_DIRS, OciRuntimes } from '../../worker/index.ts';
 import { parseGenericResources } from '../machine/generic-resources.ts';
-import { checkHost, metricsAddress } from './api-addresses.ts';
+import { metricsAddress, parseHost } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 import { type DashboardOptions, dashboardOptions } from './dashboard-options.ts';
 import { type DnsOptions, dnsOptions } from './dns-options.ts';
@@ -61,6 +61,7 @@ export interface DaemonOptions
 export const DEFAULT_FILE = '/etc/swarm/swarmd.yaml';
 const BALANCERS = ['nftables', 'ipvs'] as const;
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'];
+const checkTruth = oneOf(['true', 'false']);
 
 /** What the flags, the keys of the file, the help and the manual are made of. */
 export const daemonOptions: readonly DaemonOption[] = [
@@ -81,7 +82,7 @@ export const daemonOptions: readonly DaemonOption[] = [
     {
       isList: true,
       separator: /[\s,]+(?=\w+:\/\/)/,
-      check: checkHost,
+      check: parseHost,
       example: '[unix:///run/swarm/swarmd.sock, "tcp://127.0.0.1:2375"]',
     },
   ),
@@ -166,7 +167,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption(
     '--balancer <nftables|ipvs>',
     'load balancer for service VIPs and published ports; ipvs requires the ip_vs kernel module',
-    { value: 'nftables', check: checkBalancer },
+    { value: 'nftables', check: oneOf(BALANCERS) },
   ),
   new DaemonOption(
     '--ip-forward-no-drop <true|false>',
@@ -218,7 +219,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption(
     '--log-driver <name>',
     `default log driver of new containers: ${LOG_DRIVERS.join(', ')} or none`,
-    { value: DEFAULT_LOG_DRIVER, isLive: true, check: checkLogDriver },
+    { value: DEFAULT_LOG_DRIVER, isLive: true, check: oneOf([...LOG_DRIVERS, 'none']) },
   ),
   new DaemonOption('--log-opt <key=value>', 'default option of that log driver', {
     isList: true,
@@ -231,7 +232,7 @@ export const daemonOptions: readonly DaemonOption[] = [
     value: 'info',
     isLive: true,
     normalize: (text) => text.trim().toLowerCase().replace('warning', 'warn'),
-    check: checkLevel,
+    check: oneOf(LEVELS),
   }),
 ];
 
@@ -274,19 +275,13 @@ function checkPort(value: string): void {
   throw new Error('Expected a port from 1 to 65535.');
 }
 
-function checkTruth(value: string): void {
-  if (!['true', 'false'].includes(value)) throw new Error('Expected true or false.');
+function oneOf(choices: readonly string[]): (value: string) => void {
+  const expected = choices.length === 2 ? choices.join(' or ') : `one of ${choices.join(', ')}`;
+  return (value) => {
+    if (!choices.includes(value)) throw new Error(`Expected ${expected}.`);
+  };
 }
 
-function checkBalancer(value: string): void {
-  if (!BALANCERS.some((one) => one === value)) throw new Error('Expected nftables or ipvs.');
-}
-
-function checkLogDriver(value: string): void {
-  if (value === 'none' || LOG_DRIVERS.includes(value)) return;
-  throw new Error(`Expected one of ${LOG_DRIVERS.join(', ')}, none.`);
-}
-
-function checkLevel(value: string): void {
-  if (!LEVELS.includes(value)) throw new Error(`Expected one of ${LEVELS.join(', ')}.`);
+export function ociRuntimesOf({ addRuntime, defaultRuntime }: DaemonOptions): OciRuntimes {
+  return new OciRuntimes({ added: addRuntime, defaultName: defaultRuntime });
 }

@@ -38,8 +38,11 @@ export function userApiAddress(text: string): HostPort {
 
 function checkSan(name: string, all: readonly string[]): void {
   checkLimit(USER_LIMITS.serverNames, 'user-api-san', all.length);
-  if (isHost(name)) return;
-  throw invalid(`${name} is neither a DNS name nor an IP address`);
+  checkName(name);
+}
+
+export function checkName(name: string): void {
+  if (!isHost(name)) throw invalid(`${name} is neither a DNS name nor an IP address`);
 }
 
 function isHost(text: string): boolean {

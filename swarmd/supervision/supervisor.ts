@@ -1,10 +1,19 @@
 import type { Clock, Timer } from '../../common/async/clock.ts';
 import { errorMessage } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/log/logger.ts';
+import type { SwarmNodeState } from '../api/node-api.ts';
 import type { Supervision } from './supervision.ts';
 
 /** Renewed after a third of it. */
 const STOP_EXTENSION_MS = 30_000;
+
+const PHASES: Readonly<Record<SwarmNodeState['localNodeState'], string>> = {
+  inactive: 'Not in a swarm',
+  pending: 'Joining or starting',
+  active: 'Swarm worker',
+  locked: 'Locked: run "swarmctl swarm unlock"',
+  error: 'Swarm component failed to start',
+};
 
 export interface SupervisorComponents {
   readonly clock: Pick<Clock, 'setTimer'>;
@@ -81,4 +90,11 @@ export class Supervisor {
       this.#components.logger.warn({ err: errorMessage(error) }, 'failed to notify systemd');
     }
   }
+}
+
+/** How a node stands to swarms, in one sentence. */
+export function statusLine({ localNodeState, role, error }: SwarmNodeState): string {
+  const isManager = localNodeState === 'active' && role === 'manager';
+  const phase = isManager ? 'Swarm manager' : PHASES[localNodeState];
+  return error ? `${phase}: ${error}` : phase;
 }

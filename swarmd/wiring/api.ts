@@ -1,24 +1,30 @@
 import { ownDiskWarnings } from '../../manager/index.ts';
-import type { ApiComponents } from '../api/components.ts';
-import { type ApiServer, createApiServer, type ListenAddress } from '../api/index.ts';
+import type { Engine } from '../../worker/index.ts';
+import {
+  type ApiServer,
+  createApiServer,
+  type ListenAddress,
+  type SwarmNodeApi,
+} from '../api/index.ts';
+import { type ClusterApi, createClusterApi } from '../cluster-api/index.ts';
+import { imageKeeper } from '../image-copies/keep-image.ts';
 import { diskStateNow } from '../machine/disk-state.ts';
 import { ProgramWarnings } from '../machine/program-warnings.ts';
 import { metricsRoute } from '../metrics/index.ts';
 import type { StaleMounts } from '../supervision/stale-mounts.ts';
 import type { DaemonContext } from './context.ts';
-import { createMoveCheck } from './data-ports.ts';
+import { createDataPorts, createMoveCheck } from './data-ports.ts';
+import type { Network } from './network.ts';
 import { recoveryOpener } from './recovery.ts';
-
-interface ApiParts extends Pick<ApiComponents, 'node' | 'backupExecutor' | 'standbyCopier'> {
-  readonly staleMounts: StaleMounts;
-}
 
 export function createApi(
   context: DaemonContext,
-  { node, staleMounts, backupExecutor, standbyCopier }: ApiParts,
+  node: SwarmNodeApi,
+  staleMounts: StaleMounts,
   listen: readonly ListenAddress[],
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
+  const { backupExecutor, standbyCopier } = createDataPorts(context);
   const base = context.base('api');
   const programs = new ProgramWarnings();
   return createApiServer(
@@ -55,4 +61,36 @@ export function createApi(
       },
     },
   );
+}
+
+interface ClusterApiParts {
+  readonly network: Network;
+  readonly engine: Engine;
+  readonly node: SwarmNodeApi;
+  readonly api: ApiServer;
+}
+
+export async function startClusterApi(
+  context: DaemonContext,
+  { network, engine, node, api }: ClusterApiParts,
+  listen: readonly ListenAddress[],
+): Promise<ClusterApi | undefined> {
+  const { audit, options } = context;
+  if (options.clusterApi !== 'true') return undefined;
+  const clusterApi = createClusterApi(
+    {
+      ...context.base('cluster-api'),
+      node,
+      audit,
+      links: network.links,
+      route: api.route,
+      keepImage: imageKeeper(engine, options.stateDir),
+      backupJobs: engine.backupJobs,
+      standbys: engine.standbys,
+      volumeTransfers: engine.volumeTransfers,
+    },
+    { listen },
+  );
+  await clusterApi.start();
+  return clusterApi;
 }

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
-import { type Clock, systemClock } from '../../common/async/clock.ts';
+import { systemClock } from '../../common/async/clock.ts';
 import type { Startable } from '../../common/async/startable.ts';
-import type { YieldTurn } from '../../common/async/yield-turn.ts';
-import { type Random, systemRandom } from '../../common/base/random.ts';
+import { systemRandom } from '../../common/base/random.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import type { NetDriver } from '../../netdriver/index.ts';
 import type { Engine } from '../../worker/index.ts';
@@ -16,13 +15,6 @@ import { EventLoopWatch, Metrics, NodeLoopProbe, processFacts } from '../metrics
 import type { DaemonOptions } from '../options/options.ts';
 import type { UserPort } from '../user-api/user-port.ts';
 import { TurnQueue } from './turn-queue.ts';
-
-interface BaseComponents {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly yieldTurn: YieldTurn;
-  readonly logger: Logger;
-}
 
 /** Filled in during the start. A part that uses a later one looks it up on each use. */
 interface DaemonParts {
@@ -73,7 +65,7 @@ export class DaemonContext {
   }
 
   /** The components that every part gets, with a logger for `module`. */
-  base(module: string): BaseComponents {
+  base(module: string) {
     const logger = this.#logger.child({ module });
     return { clock: systemClock, random: systemRandom, yieldTurn: this.#turns.next, logger };
   }

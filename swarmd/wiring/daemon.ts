@@ -12,8 +12,8 @@ import { startMetricsListener } from '../metrics/index.ts';
 import { socketPaths } from '../options/api-addresses.ts';
 import { dashboardEndpoint } from '../options/dashboard-options.ts';
 import { configuredListeners, listenAddresses } from '../options/listen-addresses.ts';
-import { ociRuntimesOf } from '../options/oci-runtimes.ts';
 import type { DaemonOptions } from '../options/options.ts';
+import { ociRuntimesOf } from '../options/options.ts';
 import { planReload } from '../options/read-options.ts';
 import { userApiAddress } from '../options/user-api-options.ts';
 import { PidFile } from '../supervision/pid-file.ts';
@@ -21,10 +21,8 @@ import { StaleMounts } from '../supervision/stale-mounts.ts';
 import type { PassedSocket } from '../supervision/supervision.ts';
 import { refuseUnserved } from '../supervision/unserved-sockets.ts';
 import { UserPort } from '../user-api/user-port.ts';
-import { createApi } from './api.ts';
-import { startClusterApi } from './cluster-api.ts';
+import { createApi, startClusterApi } from './api.ts';
 import { DaemonContext } from './context.ts';
-import { createDataPorts } from './data-ports.ts';
 import { configureImageGc, createEngine, reloadEngine } from './engine.ts';
 import { createNetwork, type Network } from './network.ts';
 import { createNode } from './node.ts';
@@ -63,12 +61,7 @@ export class Daemon implements Startable {
     const staleMounts = new StaleMounts(engine);
     // Created before the API, to which it adds routes.
     parts.dashboard = createDashboard(context, node);
-    const { backupExecutor, standbyCopier } = createDataPorts(context);
-    const api = createApi(
-      context,
-      { node, staleMounts, backupExecutor, standbyCopier },
-      listen.api,
-    );
+    const api = createApi(context, node, staleMounts, listen.api);
 
     parts.node = node;
     node.onState(() => onState(node.state()));

@@ -1,14 +1,7 @@
 import { systemClock } from '../../common/async/clock.ts';
 import { failedPrecondition, SwarmError } from '../../common/base/errors.ts';
 import { containersIn } from '../../common/workloads/tasks/containers.ts';
-import {
-  type DataPorts,
-  type ManagerApi,
-  nodeName,
-  tasksMounting,
-  type VolumeCopier,
-} from '../../manager/index.ts';
-import type { NodeApiClient } from '../node-rpc/client.ts';
+import { type DataPorts, nodeName, tasksMounting, type VolumeCopier } from '../../manager/index.ts';
 import { ResticExecutor } from '../node-rpc/data/backup-executor.ts';
 import type { NodeAccess } from '../node-rpc/data/node-session.ts';
 import { NodeStandbyCopier } from '../node-rpc/data/standby-copier.ts';
@@ -16,65 +9,49 @@ import { NodeVolumeCopier } from '../node-rpc/data/volume-copier.ts';
 import type { DaemonContext } from './context.ts';
 import { createClusterArchiver } from './recovery.ts';
 
-interface LeaderNodes {
-  readonly hasClusterApi: boolean;
-  /** Both are undefined until they have started. */
-  readonly engines: () => Pick<NodeApiClient, 'request'> | undefined;
-  readonly manager: () => ManagerApi | undefined;
-}
-
 /** The adapters through which this daemon's manager reaches the nodes' data. */
 export function createDataPorts(context: DaemonContext): DataPorts {
   const { parts } = context;
-  const nodes = nodesOf(context);
+  const nodes = leaderNodeAccess(context);
   return {
-    clusterArchiver: createClusterArchiver(context, leaderNodeAccess(nodes)),
+    clusterArchiver: createClusterArchiver(context, nodes),
     backupExecutor: new ResticExecutor({
-      ...leaderNodeAccess(nodes),
+      ...nodes,
       clock: systemClock,
       restic: () => parts.engine?.restic,
     }),
-    standbyCopier: new NodeStandbyCopier(leaderNodeAccess(nodes)),
-    volumeCopier: leaderVolumeCopier(nodes),
+    standbyCopier: new NodeStandbyCopier(nodes),
+    volumeCopier: leaderVolumeCopier(context),
   };
 }
 
 /** The check that begins a move, for a dry run: it prefetches no image. Undefined without the cluster API. */
 export function createMoveCheck(context: DaemonContext): VolumeCopier['check'] | undefined {
-  const nodes = nodesOf(context);
-  if (!nodes.hasClusterApi) return undefined;
-  const copier = new NodeVolumeCopier({ ...leaderNodeAccess(nodes), imagesOf: () => [] });
+  if (context.options.clusterApi !== 'true') return undefined;
+  const copier = new NodeVolumeCopier({ ...leaderNodeAccess(context), imagesOf: () => [] });
   return (transfer, signal) => copier.check(transfer, signal);
 }
 
-function nodesOf({ parts, options }: DaemonContext): LeaderNodes {
-  return {
-    hasClusterApi: options.clusterApi === 'true',
-    engines: () => parts.clusterApi?.engines,
-    manager: () => parts.node?.manager,
-  };
-}
-
-function leaderVolumeCopier(nodes: LeaderNodes): NodeVolumeCopier {
+function leaderVolumeCopier(context: DaemonContext): NodeVolumeCopier {
   return new NodeVolumeCopier({
-    ...leaderNodeAccess(nodes),
+    ...leaderNodeAccess(context),
     imagesOf({ fromNodeId: nodeId, volume }) {
-      const tasks = nodes.manager()?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? [];
+      const manager = context.parts.node?.manager;
+      const tasks = manager?.readLocal((tx) => tasksMounting(tx, { nodeId, volume })) ?? [];
       return tasks.flatMap(({ spec }) => containersIn(spec).map(({ image }) => image));
     },
   });
 }
 
 /** For this daemon's manager, which is created before the cluster API that it uses. */
-function leaderNodeAccess({ hasClusterApi, engines, manager }: LeaderNodes): NodeAccess {
+function leaderNodeAccess({ options, parts }: DaemonContext): NodeAccess {
   return {
     engines() {
-      const started = engines();
-      if (started) return started;
-      throw hasClusterApi
+      if (parts.clusterApi) return parts.clusterApi.engines;
+      throw options.clusterApi === 'true'
         ? new SwarmError('SWM_UNAVAILABLE', 'the leader is still starting')
         : failedPrecondition('cluster-api is disabled on the leader');
     },
-    nodeName: (id) => manager()?.readLocal((tx) => nodeName(tx, id)) ?? id,
+    nodeName: (id) => parts.node?.manager?.readLocal((tx) => nodeName(tx, id)) ?? id,
   };
 }

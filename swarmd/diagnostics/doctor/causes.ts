@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { UNUSED_PORT } from '../../../netdriver/index.ts';
 import type { Finding, NodeReport } from '../problems.ts';
+import { groupedByCause } from '../problems.ts';
 import { sourceOn } from '../trace/destinations.ts';
 import { allDrops } from '../trace/drops.ts';
 import type { TraceFacts } from '../trace/facts.ts';
@@ -32,47 +33,6 @@ export async function withCauses(
     }),
   );
   return groupedByCause(all);
-}
-
-export interface Symptom {
-  readonly problem: Problem;
-  /** Problems of one `kind` differ only in `where` they were observed. */
-  readonly repeat?: { readonly kind: string; readonly where: string };
-}
-
-interface Group {
-  readonly cause: Problem;
-  readonly effects: Set<string>;
-  readonly places: Set<string>;
-}
-
-/** Merges problems that have the same cause, and repeats of a problem whose cause is unknown. */
-export function groupedByCause(
-  all: readonly (Symptom & { readonly causes: readonly Problem[] })[],
-): Problem[] {
-  const groups = new Map<string, Group>();
-  const groupOf = (key: string, cause: Problem): Group => {
-    const group = groups.get(key) ?? { cause, effects: new Set(), places: new Set() };
-    groups.set(key, group);
-    return group;
-  };
-  for (const { causes, problem, repeat } of all) {
-    const [first] = causes.map((cause) => groupOf(causeKey(cause), cause));
-    if (first) first.effects.add(problem.what);
-    else groupOf(repeat?.kind ?? problem.what, problem).places.add(repeat?.where ?? '');
-  }
-  return [...groups.values()].map(({ cause, effects, places }) => {
-    const [, ...others] = places;
-    const same = others.length > 0 ? [`The same applies to ${others.join(', ')}.`] : [];
-    return { ...cause, what: [...effects, cause.what, ...same].join(' ') };
-  });
-}
-
-/** One rule or route is one cause, whichever probe's addresses revealed it. */
-function causeKey({ what }: Problem): string {
-  return what
-    .replace(/, from \S+ to \S+$/, '.')
-    .replace(/(cannot send to|sends packets for|on the route to) \S+/, '$1');
 }
 
 /** Finds nodes with IPv6 disabled, whose published ports fail over IPv6 while those of others work. */

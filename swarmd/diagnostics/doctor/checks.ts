@@ -1,7 +1,8 @@
 import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { CAUSES_MAX, groupedByCause, type Symptom } from './causes.ts';
+import { groupedByCause, type Symptom } from '../problems.ts';
+import { CAUSES_MAX } from './causes.ts';
 
 const CONCURRENCY = 8;
 /** Time for a task change to reach all nodes. */

@@ -32,15 +32,13 @@ export function lossProblems(
       },
     ];
   }
-  const what = next.isReply ? 'The reply' : 'The packet';
-  const from = labelOf(facts, last);
-  if (last.nodeId !== next.nodeId) {
-    const advice = network?.isOverlay
-      ? packetsProblem('', network).advice
-      : 'Check the firewalls and routers between them.';
-    return [{ what: `${what} leaves ${from} but does not arrive at ${where}.`, advice }];
-  }
-  return [{ what: `${what} leaves ${from} but does not arrive at ${where}.`, advice: log }];
+  const subject = next.isReply ? 'The reply' : 'The packet';
+  const what = `${subject} leaves ${labelOf(facts, last)} but does not arrive at ${where}.`;
+  if (last.nodeId === next.nodeId) return [{ what, advice: log }];
+  const advice = network?.isOverlay
+    ? packetsProblem('', network).advice
+    : 'Check the firewalls and routers between them.';
+  return [{ what, advice }];
 }
 
 function lossInside(facts: TraceFacts, gap: { last: Checkpoint; next: Checkpoint }): Problem[] {

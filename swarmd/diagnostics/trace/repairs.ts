@@ -1,4 +1,5 @@
 import type { Problem } from '../../../common/api/health/diagnostics.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import { recurringDrift } from '../problems.ts';
 import type { NodeNamespace, TraceFacts } from './facts.ts';
 import { HOST, isSame, labelOf, networkOf } from './labels.ts';
@@ -17,13 +18,9 @@ const isFresh = ({ agoMs }: Repaired): boolean => agoMs < FRESH_MS;
 
 /** Drift that affected the probes, although swarmd has repaired it. */
 export function repairCauses(facts: TraceFacts): Problem[] {
-  const found = facts.past.filter(isFresh);
-  const places = new Set(found.flatMap((one) => placeOf(facts, one) ?? []));
-  return [...places].map((place) =>
-    recurringDrift(
-      place,
-      found.filter((one) => placeOf(facts, one) === place),
-    ),
+  const byPlace = groupBy(facts.past.filter(isFresh), (one) => placeOf(facts, one));
+  return [...byPlace].flatMap(([place, own]) =>
+    place === undefined ? [] : recurringDrift(place, own),
   );
 }
 

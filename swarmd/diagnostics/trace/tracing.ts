@@ -1,5 +1,6 @@
 import { type Clock, sleep } from '../../../common/async/clock.ts';
 import { errorMessage } from '../../../common/base/errors.ts';
+import { groupBy } from '../../../common/base/group-by.ts';
 import type { Attempt, Candidate, Destination, TracerApi } from '../../../netdriver/index.ts';
 import { notFound } from '../../api/http/errors.ts';
 import type { ClusterCall } from '../../node-rpc/cluster-call.ts';
@@ -208,10 +209,9 @@ export class Tracing {
     locations: readonly NodeNamespace[],
     attempt: () => Promise<Tried>,
   ): Promise<Tried & Pick<TraceFacts, 'events'>> {
-    const watching = this.#eachNode(locations, async (node, namespaces) => {
+    const watching = this.#eachNode(locations, (node, namespaces) => {
       const ms = PREPARATION_MS + SECOND_TIMEOUT_MS;
-      const seen = await this.ask(node, 'watch', [...new Set([HOST, ...namespaces])], ms);
-      return seen.map((one) => ({ ...one, nodeId: node.id }));
+      return this.ask(node, 'watch', [...new Set([HOST, ...namespaces])], ms);
     });
     await sleep(this.#clock, PREPARATION_MS);
     // A busy node takes longer to start, and a datagram is sent only once.
@@ -221,43 +221,36 @@ export class Tracing {
   }
 
   #exhaustions(locations: readonly NodeNamespace[]): Promise<TraceFacts['exhaustions']> {
-    return this.#eachNode(locations, async (node, namespaces) => {
-      const full = await this.ask(node, 'shortages', [...new Set([HOST, ...namespaces])]);
-      return full.map((one) => ({ ...one, nodeId: node.id }));
-    });
+    return this.#eachNode(locations, (node, namespaces) =>
+      this.ask(node, 'shortages', [...new Set([HOST, ...namespaces])]),
+    );
   }
 
   #misroutes(routes: ReturnType<typeof pathsOf>): Promise<TraceFacts['misroutes']> {
-    return this.#eachNode(routes, async (node) => {
+    return this.#eachNode(routes, (node) => {
       const own = routes.filter(({ nodeId }) => nodeId === node.id);
-      const found = await this.ask(
+      return this.ask(
         node,
         'detours',
         own.map(({ nodeId: _, ...route }) => route),
       );
-      return found.map((one) => ({ ...one, nodeId: node.id }));
     });
   }
 
   #pastDamage(locations: readonly NodeNamespace[]): Promise<TraceFacts['past']> {
-    return this.#eachNode(locations, async (node) => {
-      const past = await this.ask(node, 'pastDamage');
-      return past.map((one) => ({ ...one, nodeId: node.id }));
-    });
+    return this.#eachNode(locations, (node) => this.ask(node, 'pastDamage'));
   }
 
-  /** Skips unreachable nodes, which `#stateOf` reports. */
+  /** Tags each result with its node. Skips unreachable nodes, which `#stateOf` reports. */
   async #eachNode<T>(
     locations: readonly NodeNamespace[],
-    ask: (node: ClusterNode, namespaces: readonly string[]) => Promise<T[]>,
-  ): Promise<T[]> {
-    const ids = [...new Set(locations.map(({ nodeId }) => nodeId))];
-    const answers = ids.map((id) => {
-      const own = locations.filter(({ nodeId }) => nodeId === id);
-      return ask(
-        this.node(id),
-        own.map(({ netns }) => netns),
-      ).catch(() => []);
+    ask: (node: ClusterNode, namespaces: readonly string[]) => Promise<readonly T[]>,
+  ): Promise<(T & { nodeId: string })[]> {
+    const answers = [...groupBy(locations, ({ nodeId }) => nodeId)].map(([nodeId, own]) => {
+      const namespaces = own.map(({ netns }) => netns);
+      return ask(this.node(nodeId), namespaces)
+        .then((found) => found.map((one) => ({ ...one, nodeId })))
+        .catch(() => []);
     });
     return (await Promise.all(answers)).flat();
   }

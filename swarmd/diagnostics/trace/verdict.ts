@@ -1,6 +1,7 @@
 import type { Hop, Problem, TraceVerdict } from '../../../common/api/health/diagnostics.ts';
 import { plural } from '../../../common/base/text.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
+import { groupedByCause } from '../problems.ts';
 import { causesOf, firstCauses, lossCauses, mtuCauses, sourceCauses } from './causes.ts';
 import { isDatagramLost, isReached } from './delivery.ts';
 import type { Leg, TraceFacts } from './facts.ts';
@@ -55,20 +56,13 @@ function outcomeOf(facts: TraceFacts): Pick<TraceVerdict, 'causes' | 'reached'> 
 
 /** Merges causes that are the same for several tasks. */
 function mergeByCause(causes: readonly (readonly [string, readonly Problem[]])[]): Problem[] {
-  const groups = new Map<string, { cause: Problem; names: Set<string> }>();
-  for (const [name, own] of causes) {
-    for (const cause of own) {
-      const kind = cause.what.replaceAll(name, '').replace(/, from \S+ to \S+/, '');
-      const group = groups.get(kind) ?? { cause, names: new Set() };
-      groups.set(kind, group);
-      group.names.add(name);
-    }
-  }
-  return [...groups.values()].map(({ cause, names }) => {
-    const [, ...others] = names;
-    const same = others.length > 0 ? ` The same applies to ${others.join(', ')}.` : '';
-    return { ...cause, what: `${cause.what}${same}` };
-  });
+  const symptoms = causes.flatMap(([where, own]) =>
+    own.map((problem) => {
+      const kind = problem.what.replaceAll(where, '').replace(/, from \S+ to \S+/, '');
+      return { problem, repeat: { kind, where }, causes: [] };
+    }),
+  );
+  return groupedByCause(symptoms);
 }
 
 /** A UDP probe without a reply may still have been delivered. */

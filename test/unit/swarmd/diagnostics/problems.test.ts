@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  findingsOf,
-  type NodeReport,
-  problemsOf,
-} from '../../../../swarmd/diagnostics/problems.ts';
+import { findingsOf, type NodeReport } from '../../../../swarmd/diagnostics/problems.ts';
+
+const problemsOf = (reports: readonly NodeReport[]) =>
+  findingsOf(reports).map(({ problem }) => problem);
 
 const NAMES = ['a', 'b', 'c', 'd'];
 

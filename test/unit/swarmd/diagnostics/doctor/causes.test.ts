@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { groupedByCause, withCauses } from '../../../../../swarmd/diagnostics/doctor/causes.ts';
+import { withCauses } from '../../../../../swarmd/diagnostics/doctor/causes.ts';
+import { groupedByCause } from '../../../../../swarmd/diagnostics/problems.ts';
 import { A, B, facts, seen } from '../trace/builders.ts';
 
 const problem = (what: string) => ({ what, advice: `About ${what}` });
