@@ -35,7 +35,7 @@ export interface DaemonComponents {
   readonly onState: (state: SwarmNodeState) => void;
 }
 
-/** The parts of a daemon, in start order. Each is configured by `wiring.ts` in its directory. */
+/** The parts of a daemon, in start order. The files beside this one configure them. */
 export class Daemon implements Startable {
   readonly #components: DaemonComponents;
   readonly #context: DaemonContext;
