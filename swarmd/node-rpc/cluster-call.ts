@@ -124,11 +124,8 @@ export class ClusterCall {
     const ask = (node: ClusterNode) => {
       const request = typeof nodeRequest === 'function' ? nodeRequest(node) : nodeRequest;
       const { timeoutMs = RESPONSE_TIMEOUT_MS } = request;
-      return this.#askOrThrow(
-        node,
-        request,
-        suspects.has(node.id) ? SUSPECT_TIMEOUT_MS : timeoutMs,
-      );
+      const ms = suspects.has(node.id) ? SUSPECT_TIMEOUT_MS : timeoutMs;
+      return this.ask(node, request, ms).then(refuseServerError);
     };
     const answers = await Promise.all(
       nodes.map((node) =>
@@ -149,18 +146,6 @@ export class ClusterCall {
       return answer;
     });
     return Promise.any(asked).catch(() => undefined);
-  }
-
-  /** Also rejects on a 5xx status, so that one failing node does not fail the whole request. */
-  async #askOrThrow(
-    node: ClusterNode,
-    nodeRequest: NodeRequest,
-    timeoutMs: number,
-  ): Promise<NodeResponse> {
-    const answer = await this.ask(node, nodeRequest, timeoutMs);
-    if (answer.status < 500) return answer;
-    const { message = 'request failed' } = (answer.json ?? {}) as { message?: string };
-    throw new Error(`node ${node.name}: ${message}`);
   }
 
   #ask(node: ClusterNode, nodeRequest: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
@@ -188,6 +173,13 @@ export class ClusterCall {
 /** Throws `NodeUnreachableError` for a node that is marked down. */
 export function requireUp(node: ClusterNode): void {
   if (!node.isUp) throw new NodeUnreachableError(node, `node ${node.name} is down`);
+}
+
+/** Throws on a 5xx status, so that one failing node does not fail the whole request. */
+function refuseServerError(answer: NodeResponse): NodeResponse {
+  if (answer.status < 500) return answer;
+  const { message = 'request failed' } = (answer.json ?? {}) as { message?: string };
+  throw new Error(`node ${answer.node.name}: ${message}`);
 }
 
 function parse(text: string): unknown {

@@ -3,7 +3,7 @@ import type { ReadTx } from '../../manager/index.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { notFound } from '../api/http/errors.ts';
-import type { ClusterCall, NodeResponses } from './cluster-call.ts';
+import type { ClusterCall, NodeResponse, NodeResponses } from './cluster-call.ts';
 import { choose, type Found, FULL_ID, readReference } from './names.ts';
 
 const CACHE_MAX = 20_000;
@@ -23,11 +23,8 @@ export class Locator {
     }
     const { name, nodes } = readReference(text, call.nodes);
     const path = `/containers/${encodeURIComponent(name)}/json`;
-    const { answers, unreachable } = await call.askAll({ path }, nodes);
-    const found = answers.filter(({ status }) => status === 200).map(foundIn);
-    const one = choose('container', name, found);
-    if (one) return this.#remember(one);
-    throw notFoundOnNodes(call, `No such container: ${text}`, { answers, unreachable });
+    const answers = await findOnNodes(call, path, `No such container: ${text}`, nodes);
+    return this.#remember(choose('container', name, answers.map(foundIn)) as Found);
   }
 
   async exec(call: ClusterCall, id: string): Promise<Found> {
@@ -52,11 +49,24 @@ export class Locator {
   }
 }
 
+/** The responses of the nodes that have the object at `path`. Throws if none has it. */
+export async function findOnNodes(
+  call: ClusterCall,
+  path: string,
+  notFoundMessage: string,
+  nodes = call.nodes,
+): Promise<[NodeResponse, ...NodeResponse[]]> {
+  const responses = await call.askAll({ path }, nodes);
+  const [first, ...others] = responses.answers.filter(({ status }) => status === 200);
+  if (first) return [first, ...others];
+  throw notFoundOnNodes(call, notFoundMessage, responses);
+}
+
 /**
  * The error for an object that no node returned, naming the unreachable nodes that may have it. It is not
  * "not found" if no node responded, nor for a removal, where `rm --force` would treat that as success.
  */
-export function notFoundOnNodes(
+function notFoundOnNodes(
   { isRemoval }: ClusterCall,
   message: string,
   { answers, unreachable }: NodeResponses,
@@ -75,7 +85,7 @@ export function notFoundOnNodes(
   );
 }
 
-function foundIn({ node, json }: { node: Found['node']; json: unknown }): Found {
+function foundIn({ node, json }: NodeResponse): Found {
   const { Id: id, Name } = json as { Id: string; Name: string };
   return { node, id, name: Name.replace(/^\//, '') };
 }

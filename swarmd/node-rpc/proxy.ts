@@ -32,10 +32,10 @@ const HOP_BY_HOP = ['connection', 'expect', 'host', 'keep-alive', 'transfer-enco
  */
 export async function proxyRequest(
   call: ClusterCall,
-  request: FastifyRequest,
   reply: FastifyReply,
   destination: Destination,
 ): Promise<void> {
+  const { request } = reply;
   requireUp(destination.node);
   const upstream = send(call, request, destination);
   reply.raw.once('close', () => upstream.destroy());

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply } from 'fastify';
 import { SwarmError } from '../../../common/base/errors.ts';
 import { RESPONSE_LIMITS } from '../../../common/limits/http.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
@@ -14,8 +14,6 @@ import { reasonsByNode } from '../reasons.ts';
 /** A line of a progress stream. */
 interface ProgressLine {
   readonly id?: string;
-  readonly status?: string;
-  readonly stream?: string;
   readonly error?: string;
 }
 
@@ -32,10 +30,10 @@ interface Targets {
  */
 export function fanOut(
   call: ClusterCall,
-  request: FastifyRequest,
   reply: FastifyReply,
   { path, nodes, unreachable }: Targets,
 ): Promise<void> {
+  const { request } = reply;
   const signal = clientSignal(reply);
   // One listener per node.
   setMaxListeners(0, signal);

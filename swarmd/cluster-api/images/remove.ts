@@ -22,13 +22,10 @@ interface Removal {
 /** Removes a reference from the nodes that have it, and the image with its last tag. */
 export async function removeImage(
   call: ClusterCall,
-  request: {
-    readonly name: string;
-    readonly query: string;
-    readonly having: readonly NodeResponse[];
-  },
+  name: string,
+  query: string,
+  having: readonly NodeResponse[],
 ): Promise<Removed[]> {
-  const { having, name, query } = request;
   const candidates = await candidatesOf(call);
   const needed = call.manager.readLocal(serviceImages).flatMap(({ names }) => names);
   const removals = [

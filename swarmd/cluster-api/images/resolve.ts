@@ -63,13 +63,10 @@ export function spellings(name: string): string[] {
  */
 export async function ensureImage(
   call: ClusterCall,
-  request: {
-    readonly reference: string;
-    readonly node: ClusterNode;
-    readonly candidates: readonly Candidate[];
-  },
+  reference: string,
+  node: ClusterNode,
+  candidates: readonly Candidate[],
 ): Promise<void> {
-  const { candidates, node, reference } = request;
   const resolved = resolveImage(reference, candidates);
   if (!resolved) return;
   const { holder, image } = resolved;

@@ -27,15 +27,12 @@ function nodeBlock({ node, facts, error }: Candidate): [string, string][] {
   ];
   if (!facts) return [...head, line('Error', error ?? '(none)')];
   const counted = reserved(active(facts));
-  const statuses = facts.containers.map(({ status }) => status);
-  const running = statuses.filter((one) => one === 'running' || one === 'restarting').length;
-  const paused = statuses.filter((one) => one === 'paused').length;
-  const stopped = statuses.length - running - paused;
+  const counts = containerCounts(facts.containers.map(({ status }) => status));
   return [
     ...head,
     line(
       'Containers',
-      `${statuses.length} (${running} Running, ${paused} Paused, ${stopped} Stopped)`,
+      `${counts.Containers} (${counts.ContainersRunning} Running, ${counts.ContainersPaused} Paused, ${counts.ContainersStopped} Stopped)`,
     ),
     line('Reserved CPUs', `${round(counted.cpus)} / ${node.cpus}`),
     line(

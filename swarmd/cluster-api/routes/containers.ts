@@ -69,9 +69,9 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
     const path = withQuery(request, `/containers/${id}/${action}`);
     if (action === 'stats') {
       const rewrite = (sample: object) => sampleInCluster(sample, node);
-      return proxyRequest(call, request, reply, { node, path, rewrite });
+      return proxyRequest(call, reply, { node, path, rewrite });
     }
-    if (action !== 'json') return proxyRequest(call, request, reply, { node, path });
+    if (action !== 'json') return proxyRequest(call, reply, { node, path });
     return inspectedInCluster(contentOf(await call.ask(node, { path })), node);
   });
 
@@ -86,7 +86,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
       // For the audit record, which has the command.
       if (action === 'exec') await readJson(request);
       const path = withQuery(request, `/containers/${id}/${action}`);
-      return proxyRequest(call, request, reply, { node, path });
+      return proxyRequest(call, reply, { node, path });
     },
   });
 
@@ -96,10 +96,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
     }
     const call = new ClusterCall(components, request);
     const { id, node } = await locate(call, request, request.params['*']);
-    return proxyRequest(call, request, reply, {
-      node,
-      path: withQuery(request, `/containers/${id}`),
-    });
+    return proxyRequest(call, reply, { node, path: withQuery(request, `/containers/${id}`) });
   });
 
   app.route<{ Params: { id: string; '*': string } }>({
@@ -109,7 +106,7 @@ export function containerRoutes(app: FastifyInstance, components: ClusterRouteCo
       const call = new ClusterCall(components, request);
       const { id, node } = await locator.exec(call, request.params.id);
       const path = withQuery(request, `/exec/${id}/${request.params['*']}`);
-      return proxyRequest(call, request, reply, { node, path });
+      return proxyRequest(call, reply, { node, path });
     },
   });
 }
@@ -220,11 +217,11 @@ async function create(
   );
   refuseAmbiguous(placement, recorded);
   const node = withinPatternLimit('placement rules', () => placeWithVolumes(placement, recorded));
-  await ensureImage(call, { reference: placement.image, node, candidates });
-  await ensureVolumes(call, { names: placement.volumes, node, candidates: recorded });
+  await ensureImage(call, placement.image, node, candidates);
+  await ensureVolumes(call, placement.volumes, node, recorded);
   if (name) annotate(request, { Object: `${node.name}/${name}` });
   const asked = new URLSearchParams({ name, platform: query.string('platform') });
-  await proxyRequest(call, request, reply, { node, path: `/containers/create?${asked}`, body });
+  await proxyRequest(call, reply, { node, path: `/containers/create?${asked}`, body });
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
-import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import { findOnNodes } from '../../node-rpc/locator.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withQuery } from '../../node-rpc/paths.ts';
 import { proxyRequest } from '../../node-rpc/proxy.ts';
@@ -57,14 +57,14 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     const found = current(call, ref).catch(() => current(call, idIn(ref) ?? ref));
     const having = (await found.catch(() => [])).map(({ node }) => node);
     const node = having.includes(call.own) ? call.own : (having[0] ?? call.own);
-    return proxyRequest(call, request, reply, { node, path });
+    return proxyRequest(call, reply, { node, path });
   });
 
   // These run on all nodes, or on those that match the constraints in the query.
   for (const path of ['/images/create', '/images/load']) {
     app.post(path, async (request, reply) => {
       const call = new ClusterCall(components, request);
-      return fanOut(call, request, reply, { path, ...(await chosenNodes(call, request)) });
+      return fanOut(call, reply, { path, ...(await chosenNodes(call, request)) });
     });
   }
 
@@ -77,17 +77,17 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     annotate(request, { Object: `${node.name}/${name}` });
     const query = new URLSearchParams(withQuery(request, '').slice(1));
     query.set('container', id);
-    return proxyRequest(call, request, reply, { node, path: `/commit?${query}` });
+    return proxyRequest(call, reply, { node, path: `/commit?${query}` });
   });
 
   app.get<ByWildcard>('/images/*', async (request, reply) => {
     const call = new ClusterCall(components, request);
     const path = withQuery(request, `/images/${request.params['*']}`);
     const { action, ref } = splitPath(request.params['*']);
-    if (action === 'search') return proxyRequest(call, request, reply, { node: call.own, path });
+    if (action === 'search') return proxyRequest(call, reply, { node: call.own, path });
     const names = new Query(request).strings('names').flatMap((name) => name.split(','));
     const node = await holderOfAll(call, ref ? [ref] : names);
-    return proxyRequest(call, request, reply, { node, path });
+    return proxyRequest(call, reply, { node, path });
   });
 
   app.post<ByWildcard>('/images/*', async (request, reply) => {
@@ -99,14 +99,14 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
       const nodes = others.map(({ node }) => node);
       (await call.askAll({ method: 'POST', path }, nodes)).answers.map(contentOf);
     }
-    return proxyRequest(call, request, reply, { node: first.node, path });
+    return proxyRequest(call, reply, { node: first.node, path });
   });
 
   app.delete<ByWildcard>('/images/*', async (request) => {
     const call = new ClusterCall(components, request);
     const name = request.params['*'];
     const having = await holders(call, name);
-    return removeImage(call, { name, query: withQuery(request, ''), having });
+    return removeImage(call, name, withQuery(request, ''), having);
   });
 }
 
@@ -116,12 +116,10 @@ async function commonDigest(
   name: string,
   path: string,
 ): Promise<DistributionInspect> {
-  const responses = await call.askAll({ path });
-  const [first, ...others] = responses.answers
-    .filter(({ status }) => status === 200)
-    .map((answer) => contentOf<DistributionInspect>(answer));
-  if (!first) throw notFoundOnNodes(call, `No such image: ${name}`, responses);
-  if (others.every(({ Descriptor }) => Descriptor.digest === first.Descriptor.digest)) return first;
+  const [answer, ...others] = await findOnNodes(call, path, `No such image: ${name}`);
+  const first = contentOf<DistributionInspect>(answer);
+  const digestOf = (one: NodeResponse) => contentOf<DistributionInspect>(one).Descriptor.digest;
+  if (others.every((one) => digestOf(one) === first.Descriptor.digest)) return first;
   throw conflict(`the nodes have different images named ${name}: specify a digest`);
 }
 
@@ -176,12 +174,6 @@ async function current(
 }
 
 /** The nodes that have an image. Throws SWM_NOT_FOUND when there are none. */
-async function holders(
-  call: ClusterCall,
-  name: string,
-): Promise<[NodeResponse, ...NodeResponse[]]> {
-  const { answers, unreachable } = await call.askAll({ path: `/images/${name}/json` });
-  const [first, ...others] = answers.filter(({ status }) => status === 200);
-  if (first) return [first, ...others];
-  throw notFoundOnNodes(call, `No such image: ${name}`, { answers, unreachable });
+function holders(call: ClusterCall, name: string) {
+  return findOnNodes(call, `/images/${name}/json`, `No such image: ${name}`);
 }

@@ -14,7 +14,7 @@ import {
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall, type NodeResponse } from '../../node-rpc/cluster-call.ts';
-import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import { findOnNodes } from '../../node-rpc/locator.ts';
 import { FULL_ID, namesToFilter, readReference } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withFilters, withQuery } from '../../node-rpc/paths.ts';
@@ -75,7 +75,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     if (nodes !== call.nodes) {
       const body = withFields(json, { Name: name });
       const node = isSwarmScoped(json) ? call.own : (nodes[0] as ClusterNode);
-      return proxyRequest(call, request, reply, { node, path, body });
+      return proxyRequest(call, reply, { node, path, body });
     }
     // Clients send `bridge` when their user named no driver.
     const driver = json.string('Driver') || 'overlay';
@@ -83,7 +83,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
       throw invalid(`a ${driver} network is node-local: name it NODE/${name}`);
     }
     const body = withFields(json, { Driver: 'overlay', Scope: 'swarm', Attachable: true });
-    return proxyRequest(call, request, reply, { node: call.own, path, body });
+    return proxyRequest(call, reply, { node: call.own, path, body });
   });
 
   app.post<ByWildcard>('/networks/*', async (request, reply) => {
@@ -98,11 +98,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
       throw invalid(`container ${container} is on ${node.name}, but network ${ref} is not`);
     }
     const path = `/networks/${encodeURIComponent(name)}/${action}`;
-    return proxyRequest(call, request, reply, {
-      node,
-      path,
-      body: withFields(json, { Container: id }),
-    });
+    return proxyRequest(call, reply, { node, path, body: withFields(json, { Container: id }) });
   });
 
   app.get<ByWildcard>('/networks/*', async (request) => {
@@ -122,7 +118,7 @@ export function networkRoutes(app: FastifyInstance, components: ClusterRouteComp
     const call = new ClusterCall(components, request);
     const [{ node, json }] = await holdersOf(components, call, request);
     const { Id, Scope } = json as Network;
-    return proxyRequest(call, request, reply, {
+    return proxyRequest(call, reply, {
       node: Scope === 'swarm' ? call.own : node,
       path: `/networks/${Id}`,
     });
@@ -138,12 +134,10 @@ async function holdersOf(
   const text = request.params['*'];
   const { name, nodes } = await readNetwork(own, call, text);
   const path = withQuery(request, `/networks/${encodeURIComponent(name)}`);
-  const { answers, unreachable } = await call.askAll({ path }, nodes);
-  const found = answers
-    .filter(({ status }) => status === 200)
-    .sort((a, b) => Number(b.node === call.own) - Number(a.node === call.own));
-  const [first, ...others] = found;
-  if (!first) throw notFoundOnNodes(call, `network ${text} not found`, { answers, unreachable });
+  const found = await findOnNodes(call, path, `network ${text} not found`, nodes);
+  const [first, ...others] = found.sort(
+    (a, b) => Number(b.node === call.own) - Number(a.node === call.own),
+  );
   const { Id } = first.json as Network;
   const ids = new Set(found.map(({ json }) => (json as Network).Id));
   if (ids.size > 1 && !PREDEFINED.includes(name)) {

@@ -70,23 +70,20 @@ class ArchiveCall {
 
   private constructor(
     components: ClusterRouteComponents,
-    init: {
-      call: ClusterCall;
-      request: FastifyRequest;
-      target: Target;
-      query: Query;
-      signal: AbortSignal;
-    },
+    call: ClusterCall,
+    reply: FastifyReply,
+    target: Target,
   ) {
     this.#components = components;
-    this.#call = init.call;
-    this.#request = init.request;
-    this.#target = init.target;
-    this.#signal = init.signal;
-    this.stops = init.query.flag('stop');
-    const force = `${init.query.flag('force')}`;
-    const { node, volume } = init.target;
-    const ownership = init.call.manager.readLocal((tx) => copyOwnership(tx, node.id, volume));
+    this.#call = call;
+    this.#request = reply.request;
+    this.#target = target;
+    this.#signal = clientSignal(reply);
+    const query = new Query(reply.request);
+    this.stops = query.flag('stop');
+    const force = `${query.flag('force')}`;
+    const { node, volume } = target;
+    const ownership = call.manager.readLocal((tx) => copyOwnership(tx, node.id, volume));
     const owner = ownership && { owner: ownership.stack ?? '' };
     this.#params = { id: newId(systemRandom), volume, force, ...owner };
   }
@@ -104,13 +101,7 @@ class ArchiveCall {
         hint: 'To use another node, specify NODE/NAME.',
       });
     }
-    return new ArchiveCall(components, {
-      call,
-      request,
-      target,
-      query,
-      signal: clientSignal(reply),
-    });
+    return new ArchiveCall(components, call, reply, target);
   }
 
   /** With `stop`, this daemon holds the lease, so the service restarts even if the client is killed. */

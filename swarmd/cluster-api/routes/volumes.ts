@@ -1,12 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
 import { withinPatternLimit } from '../../../common/docker/user-pattern.ts';
-import { copyProtection } from '../../api/convert/data/volume-protection.ts';
-import {
-  homeOf,
-  volumeOwnerToApi,
-  volumeWritersToApi,
-} from '../../api/convert/data/volume-status.ts';
+import { homeOf, recordedStatus } from '../../api/convert/data/volume-status.ts';
 import { Filters } from '../../api/http/filters.ts';
 import { readOptionalJson } from '../../api/http/json-body.ts';
 import type { ByWildcard } from '../../api/http/params.ts';
@@ -17,7 +12,7 @@ import {
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
-import { notFoundOnNodes } from '../../node-rpc/locator.ts';
+import { findOnNodes } from '../../node-rpc/locator.ts';
 import { choose, type Found, namesToFilter, readReference } from '../../node-rpc/names.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
 import { withFilters, withQuery } from '../../node-rpc/paths.ts';
@@ -67,7 +62,7 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const body = withFields(json, { Name: name });
     const rewrite = (volume: object) =>
       withRecord(call, node, volume as Volume, components.clock.now());
-    return proxyRequest(call, request, reply, { node, path: '/volumes/create', body, rewrite });
+    return proxyRequest(call, reply, { node, path: '/volumes/create', body, rewrite });
   });
 
   app.get<ByWildcard>('/volumes/*', async (request) => {
@@ -81,20 +76,17 @@ export function volumeRoutes(app: FastifyInstance, components: ClusterRouteCompo
     const call = new ClusterCall(components, request);
     const { name, node } = await findVolume(call, request.params['*']);
     const path = withQuery(request, `/volumes/${encodeURIComponent(name)}`);
-    return proxyRequest(call, request, reply, { node, path });
+    return proxyRequest(call, reply, { node, path });
   });
 }
 
 /** Moves a new container's volumes to its node. Placement ensures that those elsewhere are unused. */
 export async function ensureVolumes(
   call: ClusterCall,
-  placement: {
-    readonly names: readonly string[];
-    readonly node: ClusterNode;
-    readonly candidates: readonly Candidate[];
-  },
+  names: readonly string[],
+  node: ClusterNode,
+  candidates: readonly Candidate[],
 ): Promise<void> {
-  const { candidates, names, node } = placement;
   for (const name of names) {
     const having = candidates
       .filter(({ facts }) => facts?.volumes.some((volume) => volume.name === name))
@@ -115,9 +107,7 @@ function withRecord(call: ClusterCall, node: ClusterNode, volume: Volume, now: n
   if (!Status) return volume;
   const recorded = call.manager.readLocal((tx) => ({
     Home: Status.Home || homeOf(tx, node.id, Name),
-    ...volumeOwnerToApi(tx, node.id, Name),
-    ...volumeWritersToApi(tx, node.id, Name),
-    ...copyProtection(tx, node.id, Name, now),
+    ...recordedStatus(tx, node.id, Name, now),
   }));
   return { ...volume, Status: { ...Status, ...recorded } };
 }
@@ -129,17 +119,11 @@ export async function findVolume(
   { prefersCurrent = false } = {},
 ): Promise<Found> {
   const { name, nodes } = readReference(text, call.nodes);
-  const { answers, unreachable } = await call.askAll(
-    { path: `/volumes/${encodeURIComponent(name)}` },
-    nodes,
-  );
-  const found = answers
-    .filter(({ status }) => status === 200)
-    .map(({ node }) => ({ node, name, id: name }));
+  const path = `/volumes/${encodeURIComponent(name)}`;
+  const answers = await findOnNodes(call, path, `get ${text}: no such volume`, nodes);
+  const found = answers.map(({ node }) => ({ node, name, id: name }));
   const current = call.manager.readLocal((tx) =>
     found.filter(({ node }) => !isStaleOn(tx, node.id, name)),
   );
-  const one = choose('volume', name, prefersCurrent && current.length > 0 ? current : found);
-  if (one) return one;
-  throw notFoundOnNodes(call, `get ${text}: no such volume`, { answers, unreachable });
+  return choose('volume', name, prefersCurrent && current.length > 0 ? current : found) as Found;
 }

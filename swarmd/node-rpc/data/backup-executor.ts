@@ -17,8 +17,7 @@ import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeAccess, type Restic } from '../../../worker/index.ts';
 import { BACKUP_PATH } from '../protocol.ts';
 import type { BackupRequest } from '../server/backup.ts';
-import { readJob } from './node-job.ts';
-import { type NodeAccess, withNodeSession } from './node-session.ts';
+import { type NodeAccess, readJob, withNodeSession } from './node-session.ts';
 
 export interface ResticExecutorComponents extends NodeAccess {
   readonly clock: Clock;

@@ -16,8 +16,7 @@ import type { DataVersion } from '../../../proto/gen/swarm/volumes.ts';
 import type { SnapshotOffer } from '../../../worker/index.ts';
 import { STANDBY_PATH, TRANSFER_PATH, type TransferStep } from '../protocol.ts';
 import type { StandbyRequest } from '../server/standby.ts';
-import { readJob } from './node-job.ts';
-import { type NodeAccess, type NodeCall, withNodeSession } from './node-session.ts';
+import { type NodeAccess, type NodeCall, readJob, withNodeSession } from './node-session.ts';
 import { relayPass } from './relay-pass.ts';
 
 /** Bound what a node can make the leader store. */

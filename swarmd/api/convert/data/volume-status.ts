@@ -21,6 +21,7 @@ import {
   type VolumeStamp,
 } from '../../../../proto/gen/swarm/volumes.ts';
 import { nonEmptyList } from '../common.ts';
+import { copyProtection } from './volume-protection.ts';
 
 export function volumeStatusToApi(stamp: VolumeStamp, home: string | undefined): VolumeStatus {
   const inactive = isStale(stamp) ? 'stale' : 'moving';
@@ -42,11 +43,16 @@ export function homeOf(tx: ReadTx, nodeId: string, volume: string): string | und
   return current && nodeName(tx, current.nodeId);
 }
 
-export function volumeOwnerToApi(
-  tx: ReadTx,
-  nodeId: string,
-  volume: string,
-): Pick<VolumeStatus, 'Owner'> {
+/** The part of a copy's status that only the managers know. */
+export function recordedStatus(tx: ReadTx, nodeId: string, volume: string, now: number) {
+  return {
+    ...volumeOwnerToApi(tx, nodeId, volume),
+    ...volumeWritersToApi(tx, nodeId, volume),
+    ...copyProtection(tx, nodeId, volume, now),
+  };
+}
+
+function volumeOwnerToApi(tx: ReadTx, nodeId: string, volume: string): Pick<VolumeStatus, 'Owner'> {
   const ownership = copyOwnership(tx, nodeId, volume);
   if (!ownership) return {};
   return {
@@ -54,7 +60,7 @@ export function volumeOwnerToApi(
   };
 }
 
-export function volumeWritersToApi(
+function volumeWritersToApi(
   tx: ReadTx,
   nodeId: string,
   volume: string,

@@ -5,13 +5,8 @@ import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.
 import type { VolumeInfo } from '../../../../worker/index.ts';
 import type { RouteGroup } from '../../components.ts';
 import { nonEmptyList } from '../../convert/common.ts';
-import { copyProtection, protectedElsewhere } from '../../convert/data/volume-protection.ts';
-import {
-  homeOf,
-  volumeOwnerToApi,
-  volumeStatusToApi,
-  volumeWritersToApi,
-} from '../../convert/data/volume-status.ts';
+import { protectedElsewhere } from '../../convert/data/volume-protection.ts';
+import { homeOf, recordedStatus, volumeStatusToApi } from '../../convert/data/volume-status.ts';
 import { isOlderThan } from '../../http/api-version.ts';
 import { notImplemented } from '../../http/errors.ts';
 import { Filters } from '../../http/filters.ts';
@@ -104,11 +99,7 @@ function withStatus(node: SwarmNodeApi, volumes: readonly VolumeInfo[], now: num
       stamp.state === State.ACTIVE
         ? hostname
         : node.manager?.readLocal((tx) => homeOf(tx, nodeId, volume.name));
-    const recorded = node.manager?.readLocal((tx) => ({
-      ...volumeOwnerToApi(tx, nodeId, volume.name),
-      ...volumeWritersToApi(tx, nodeId, volume.name),
-      ...copyProtection(tx, nodeId, volume.name, now),
-    }));
+    const recorded = node.manager?.readLocal((tx) => recordedStatus(tx, nodeId, volume.name, now));
     return { ...volumeToApi(volume), Status: { ...volumeStatusToApi(stamp, home), ...recorded } };
   });
 }
