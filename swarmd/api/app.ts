@@ -27,7 +27,6 @@ import { maintenanceRoutes } from './routes/cluster/maintenance.ts';
 import { nodeRoutes } from './routes/cluster/nodes.ts';
 import { swarmRoutes } from './routes/cluster/swarm.ts';
 import { swarmBackupRoutes } from './routes/cluster/swarm-backup.ts';
-import { swarmRecoveryRoutes } from './routes/cluster/swarm-recovery.ts';
 import { archiveRoutes } from './routes/containers/archive.ts';
 import { containerRoutes } from './routes/containers/containers.ts';
 import { execRoutes } from './routes/containers/exec.ts';
@@ -75,7 +74,6 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   auditRoutes,
   swarmRoutes,
   swarmBackupRoutes,
-  swarmRecoveryRoutes,
   nodeRoutes,
   maintenanceRoutes,
   serviceRoutes,

@@ -26,36 +26,35 @@ export interface ApiComponents extends Pacing {
   readonly clock: Clock;
   readonly random: Random;
   readonly events: EventHub;
-  readonly audit?: AuditLog | undefined;
+  readonly audit?: AuditLog;
   /** Queries the other nodes' audit logs; undefined without the cluster API. */
-  readonly readRemoteAudit?:
-    | ((
-        request: FastifyRequest,
-        queryFor: (nodeId: string) => AuditQuery,
-      ) => Promise<NodeAudit[]> | undefined)
-    | undefined;
+  readonly readRemoteAudit?: (
+    request: FastifyRequest,
+    queryFor: (nodeId: string) => AuditQuery,
+  ) => Promise<NodeAudit[]> | undefined;
   /** The daemon's own warnings, for `info`. */
-  readonly warnings?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
+  readonly warnings?: () => readonly string[] | Promise<readonly string[]>;
   /** Where this node serves users by its own option, as `tcp://host:port`. */
-  readonly userApiHost?: (() => string | undefined) | undefined;
+  readonly userApiHost?: () => string | undefined;
   /** Asks the nodes which of the ports host processes listen on; undefined without the cluster API. */
-  readonly findHostListeners?:
-    | ((request: FastifyRequest, ports: readonly PortConfig[]) => Promise<PortsInUse> | undefined)
-    | undefined;
-  readonly openRecovery?: OpenRecovery | undefined;
+  readonly findHostListeners?: (
+    request: FastifyRequest,
+    ports: readonly PortConfig[],
+  ) => Promise<PortsInUse> | undefined;
+  readonly openRecovery?: OpenRecovery;
   /** Lists a target's backups on this manager. */
-  readonly backupExecutor?: BackupExecutor | undefined;
+  readonly backupExecutor?: BackupExecutor;
   /** Has a home measure its volume before a promotion. */
-  readonly standbyCopier?: StandbyCopier | undefined;
+  readonly standbyCopier?: StandbyCopier;
   /** Asks both nodes whether they would accept a move, and changes nothing. */
-  readonly checkMove?: VolumeCopier['check'] | undefined;
+  readonly checkMove?: VolumeCopier['check'];
   /** The names of the volumes whose standby copies this node has. */
-  readonly standbyVolumes?: (() => Promise<string[]>) | undefined;
-  readonly entryProxies?: FindProxies | undefined;
+  readonly standbyVolumes?: () => Promise<string[]>;
+  readonly entryProxies?: FindProxies;
   /** The volumes of all nodes; undefined without the cluster API. */
-  readonly clusterVolumes?:
-    | ((request: FastifyRequest) => Promise<readonly KnownVolume[]> | undefined)
-    | undefined;
+  readonly clusterVolumes?: (
+    request: FastifyRequest,
+  ) => Promise<readonly KnownVolume[]> | undefined;
 }
 
 /** Adds one group of routes. */

@@ -1,3 +1,5 @@
+import type { Clock } from '../../common/async/clock.ts';
+import { within } from '../../common/async/deadline.ts';
 import { SwarmError } from '../../common/base/errors.ts';
 import { type ManagerApi, unlockKeyNeeded } from '../../manager/index.ts';
 import type { SwarmNodeApi } from './node-api.ts';
@@ -27,6 +29,12 @@ export function requireManager(node: SwarmNodeApi): ManagerApi {
     'SWM_NOT_MANAGER',
     `${NOT_MANAGER}Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.`,
   );
+}
+
+/** A linearizable read, after which the local store is current. Throws SWM_NO_LEADER after `ms`. */
+export function catchUp(manager: ManagerApi, clock: Clock, ms: number): Promise<void> {
+  const late = () => new SwarmError('SWM_NO_LEADER', 'this manager cannot reach a leader');
+  return within(clock, { ms, late }, (signal) => manager.read(() => undefined, signal));
 }
 
 export function noSwarm(): SwarmError {

@@ -5,7 +5,7 @@ import { type Logger, silentLogger } from '../../common/log/logger.ts';
 import { createApp } from './app.ts';
 import type { ApiComponents } from './components.ts';
 import { EventHub } from './events/event-hub.ts';
-import { EventSources } from './events/event-sources.ts';
+import { feedEvents } from './events/event-sources.ts';
 import type { ListenAddress, RequestListener } from './listener.ts';
 import { rootListener } from './root-listener.ts';
 
@@ -35,7 +35,7 @@ export interface ApiServer extends Startable {
 export function createApiServer(components: ApiServerComponents, init: ApiServerInit): ApiServer {
   const { clock, node, logger = silentLogger, random = systemRandom } = components;
   const events = new EventHub();
-  const sources = new EventSources({ node, events, clock });
+  let stopEvents: (() => void) | undefined;
   const app = createApp({ ...components, logger, random, events }, init.extend);
   const route: RequestListener = (request, response) => app.routing(request, response);
   const listeners = init.listen.map((address) => rootListener(route, address));
@@ -46,12 +46,12 @@ export function createApiServer(components: ApiServerComponents, init: ApiServer
     },
     async start() {
       await app.ready();
-      await sources.start();
+      stopEvents = feedEvents({ node, events, clock });
       for (const listener of listeners) await listener.start();
     },
     async stop() {
       await Promise.all(listeners.map((listener) => listener.stop()));
-      await sources.stop();
+      stopEvents?.();
       await app.close();
     },
   };

@@ -24,11 +24,15 @@ export interface SwarmNodeState {
   readonly versionWarnings?: readonly string[];
 }
 
-/** POST /swarm/init. Addresses are as the user wrote them: '', an IP, an interface, with or without port. */
-export interface InitRequest {
+/** As the user wrote them: '', an IP, an interface, with or without port. */
+export interface NodeAddresses {
   readonly listenAddr: string;
   readonly advertiseAddr: string;
   readonly dataPathAddr: string;
+}
+
+/** POST /swarm/init. */
+export interface InitRequest extends NodeAddresses {
   /** 0 is the default, 4789. */
   readonly dataPathPort: number;
   readonly forceNewCluster: boolean;
@@ -42,10 +46,7 @@ export interface InitRequest {
 }
 
 /** POST /swarm/join. */
-export interface JoinRequest {
-  readonly listenAddr: string;
-  readonly advertiseAddr: string;
-  readonly dataPathAddr: string;
+export interface JoinRequest extends NodeAddresses {
   readonly remoteAddrs: readonly string[];
   readonly joinToken: string;
   /** Undefined is `active` for a new node, and keeps that of a member. */
@@ -53,10 +54,7 @@ export interface JoinRequest {
 }
 
 /** POST /swarm/recover. */
-export interface RecoverRequest {
-  readonly listenAddr: string;
-  readonly advertiseAddr: string;
-  readonly dataPathAddr: string;
+export interface RecoverRequest extends NodeAddresses {
   /** SWMKEY-1-…; '' when the managers were not locked. */
   readonly unlockKey: string;
   /** What `ManagerApi.backup` gave. */

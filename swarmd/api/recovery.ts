@@ -1,10 +1,9 @@
 import type { RecoveryPlan, RecoveryProgress } from '../../common/api/data/recovery.ts';
 import type { BackupTargetSpec } from '../../proto/gen/swarm/backups.ts';
 import type { NodeSpec_Availability } from '../../proto/gen/swarm/specs.ts';
-import type { JoinRequest } from './node-api.ts';
+import type { NodeAddresses } from './node-api.ts';
 
-export interface RecoveryRequest
-  extends Pick<JoinRequest, 'listenAddr' | 'advertiseAddr' | 'dataPathAddr'> {
+export interface RecoveryRequest extends NodeAddresses {
   readonly availability: NodeSpec_Availability;
   readonly target: BackupTargetSpec;
   /** Prefixes of IDs; empty for the only cluster, and for its latest backup. */

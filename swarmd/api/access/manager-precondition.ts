@@ -5,9 +5,8 @@ import {
   MISDIRECTED,
 } from '../../../common/api/cluster/manager-precondition.ts';
 import type { Clock } from '../../../common/async/clock.ts';
-import { within } from '../../../common/async/deadline.ts';
 import { SwarmError } from '../../../common/base/errors.ts';
-import { requireManager } from '../guards.ts';
+import { catchUp, requireManager } from '../guards.ts';
 import { httpErrorOf } from '../http/errors.ts';
 import { clusterOf } from '../lookup.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
@@ -42,11 +41,7 @@ export async function checkManagerPrecondition(
     if (manager.readLocal(clusterOf).id !== clusterId) {
       throw new SwarmError('SWM_NOT_MANAGER', 'This node is a manager of another swarm.');
     }
-    if (manager.leader()) return;
-    const late = () => new SwarmError('SWM_NO_LEADER', 'this manager cannot reach a leader');
-    await within(clock, { ms: LEADER_TIMEOUT_MS, late }, (signal) =>
-      manager.read(() => undefined, signal),
-    );
+    if (!manager.leader()) await catchUp(manager, clock, LEADER_TIMEOUT_MS);
   } catch (error) {
     const { message, code } = httpErrorOf(error);
     throw Object.assign(new Error(message), { statusCode: MISDIRECTED, code });

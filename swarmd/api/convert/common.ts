@@ -10,27 +10,23 @@ import { rfc3339 } from '../http/time.ts';
 /** A message with every field present, if only as `undefined`: a converter cannot forget one. */
 export type Complete<T> = { readonly [K in keyof Required<T>]: T[K] };
 
-/** The two directions of an enumeration that the API writes as words. */
-export interface Words<E extends number> {
-  readonly all: readonly string[];
-  /** '' for a value that has no word. */
-  toWord(value: number): string;
-  /** `fallback` for an absent or empty field; SWM_INVALID_ARGUMENT for a word that is not listed. */
-  fromField(reader: JsonReader, key: string, fallback: E): E;
-}
-
-/** `anyCase` where the engine takes a word in upper case too: it does so for some and not for others. */
+/**
+ * The two directions of an enumeration that the API writes as words. `anyCase` where the engine takes
+ * a word in upper case too: it does so for some and not for others.
+ */
 export function words<E extends number>(
   table: Readonly<Record<string, E>>,
   { anyCase = false } = {},
-): Words<E> {
+) {
   const names = new Map<number, string>(
     Object.entries(table).map(([word, value]) => [value, word]),
   );
   return {
     all: Object.keys(table),
-    toWord: (value) => names.get(value) ?? '',
-    fromField(reader, key, fallback) {
+    /** '' for a value that has no word. */
+    toWord: (value: number) => names.get(value) ?? '',
+    /** `fallback` for an absent or empty field; SWM_INVALID_ARGUMENT for a word that is not listed. */
+    fromField(reader: JsonReader, key: string, fallback: NoInfer<E>): E {
       const given = reader.string(key);
       const word = anyCase ? given.toLowerCase() : given;
       if (word === '') return fallback;
@@ -73,6 +69,10 @@ export function driverFromApi(json: JsonReader | undefined): Driver | undefined 
 /** `{ [key]: nanoseconds }`, or nothing when the duration is not set. */
 export function durationToApi<K extends string>(key: K, duration: Duration | undefined) {
   return optional(key, duration && durationNs(duration));
+}
+
+export function timeToApi<K extends string>(key: K, date: Date | undefined) {
+  return optional(key, date && rfc3339(date));
 }
 
 export function durationFromApi(json: JsonReader, key: string): Duration | undefined {

@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import { invalid } from '../../../common/base/errors.ts';
 import { checkJsonLimits } from '../../../common/formats/json/limits.ts';
 import { REQUEST_LIMITS } from '../../../common/limits/http.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
+import { checkLimit, type Limit } from '../../../common/limits/limit.ts';
 
 /** The query string of a request, value by value. A key given twice counts once, the first. */
 export class Query {
@@ -41,6 +41,13 @@ export class Query {
       );
     }
     return Number(text);
+  }
+
+  count(key: string, limit: Limit, fallback = 0): number {
+    const count = this.integer(key) ?? fallback;
+    if (count < 0) throw invalid(`invalid value for ${key}: ${count} is negative`);
+    checkLimit(limit, key, count);
+    return count;
   }
 
   /** Undefined when it is missing. */

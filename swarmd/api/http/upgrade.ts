@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { systemClock } from '../../../common/async/clock.ts';
@@ -20,8 +20,6 @@ export const HIJACKED = Symbol('hijacked');
 
 const upgrades = new WeakMap<IncomingMessage, Upgrade>();
 const NO_BYTES = Buffer.alloc(0);
-
-type RequestListener = (request: IncomingMessage, response: ServerResponse) => void;
 
 /**
  * Listens for Node's 'upgrade' event and passes such requests to the ordinary routing. A handler

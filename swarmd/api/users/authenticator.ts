@@ -1,11 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
-import { within } from '../../../common/async/deadline.ts';
-import { SwarmError } from '../../../common/base/errors.ts';
 import { USER_LIMITS } from '../../../common/limits/users.ts';
-import type { Commit, ManagerApi } from '../../../manager/index.ts';
+import type { Commit } from '../../../manager/index.ts';
 import { setCaller } from '../access/caller.ts';
-import { requireManager } from '../guards.ts';
+import { catchUp, requireManager } from '../guards.ts';
 import type { SwarmNodeApi } from '../node-api.ts';
 import { isNarrowed, type Login, logIn, type Proof, tokenProof } from './login.ts';
 
@@ -58,7 +56,7 @@ export class UserAuthenticator {
    */
   async refresh(proof: Proof): Promise<Login> {
     const manager = requireManager(this.#node);
-    await this.#catchUp(manager);
+    await catchUp(manager, this.#clock, LEADER_TIMEOUT_MS);
     return manager.readLocal((tx) => logIn(tx, proof, this.#clock.now()));
   }
 
@@ -84,13 +82,6 @@ export class UserAuthenticator {
     return () => this.#end(watch);
   }
 
-  #catchUp(manager: ManagerApi): Promise<void> {
-    const late = () => new SwarmError('SWM_NO_LEADER', 'this manager cannot reach a leader');
-    return within(this.#clock, { ms: LEADER_TIMEOUT_MS, late }, (signal) =>
-      manager.read(() => undefined, signal),
-    );
-  }
-
   #follow(): () => void {
     const { manager } = this.#node;
     let timer: Timer | undefined;
@@ -101,7 +92,7 @@ export class UserAuthenticator {
     const confirmLater = () => {
       if (!isFollowing || !manager) return;
       timer = this.#clock.setTimer(LEADER_TIMEOUT_MS, () =>
-        this.#catchUp(manager).then(confirmLater, revokeAll),
+        catchUp(manager, this.#clock, LEADER_TIMEOUT_MS).then(confirmLater, revokeAll),
       );
     };
     const unsubscribe = manager?.subscribe((commit) => this.#onCommit(commit));

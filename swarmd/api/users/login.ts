@@ -18,7 +18,6 @@ export interface Proof {
 /** An authenticated user, as the store had it at one moment. */
 export interface Login extends Proof {
   readonly caller: Caller;
-  readonly credentialId: string;
   /** When the user or the credential expires, in milliseconds since the epoch; may be Infinity. */
   readonly expiresAt: number;
 }
@@ -66,7 +65,7 @@ export function logIn(tx: ReadTx, { userId, kind, digest }: Proof, now: number):
   const Grants = GRANTS.filter((grant) => spec.grants.includes(grant));
   const grants = Grants.length > 0 ? { Grants } : {};
   const caller: Caller = { Name: name, Role: role, ...grants, ...stacks, Via: via };
-  return { userId, kind, digest, caller, credentialId: credential.id, expiresAt };
+  return { userId, kind, digest, caller, expiresAt };
 }
 
 /** Whether `after` lacks a right that `before` has. */

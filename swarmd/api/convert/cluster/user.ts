@@ -10,7 +10,7 @@ import {
   type UserSpec,
 } from '../../../../proto/gen/swarm/users.ts';
 import { rfc3339 } from '../../http/time.ts';
-import { metaToApi, nonEmptyList } from '../common.ts';
+import { metaToApi, nonEmptyList, timeToApi } from '../common.ts';
 
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
 
@@ -23,7 +23,7 @@ export function userToApi({ id, meta, spec, credentials }: User): Api.UserObject
       Role: spec?.role as Api.UserSpec['Role'],
       ...nonEmptyList('Grants', (spec?.grants ?? []) as Grant[]),
       ...nonEmptyList('Stacks', spec?.stacks ?? []),
-      ...expiryToApi(spec?.expiresAt),
+      ...timeToApi('ExpiresAt', spec?.expiresAt),
     },
     Credentials: credentials.map(credentialToApi),
   };
@@ -35,7 +35,7 @@ export function credentialToApi(credential: UserCredential): Api.UserCredential 
     Kind: credential.kind === Kind.TOKEN ? 'token' : 'certificate',
     Description: credential.description,
     CreatedAt: rfc3339(credential.createdAt),
-    ...expiryToApi(credential.expiresAt),
+    ...timeToApi('ExpiresAt', credential.expiresAt),
   };
 }
 
@@ -62,8 +62,4 @@ export function refuseOtherFields(json: JsonReader, fields: readonly string[]): 
   const known = fields.map((field) => field.toLowerCase());
   const other = json.names.find((name) => !known.includes(name.toLowerCase()));
   if (other !== undefined) throw invalid(`unknown field "${other}": use ${fields.join(', ')}`);
-}
-
-function expiryToApi(expiresAt: Date | undefined): { ExpiresAt?: string } {
-  return expiresAt ? { ExpiresAt: rfc3339(expiresAt) } : {};
 }

@@ -14,7 +14,7 @@ import {
   JobRun_State as State,
 } from '../../../../proto/gen/swarm/objects.ts';
 import { rfc3339 } from '../../http/time.ts';
-import { nonZero, optional } from '../common.ts';
+import { nonZero, optional, timeToApi } from '../common.ts';
 
 const STATES: Readonly<Record<State, JobRunObject['State']>> = {
   [State.UNRECOGNIZED]: 'failed',
@@ -44,7 +44,7 @@ function cronToApi(service: Service): NonNullable<JobObject['Cron']> {
     Schedule: settings?.schedule.expression ?? labels[CRON_LABELS.schedule] ?? '',
     Timezone: labels[CRON_LABELS.timezone] ?? 'UTC',
     Suspended: booleanOf(labels[CRON_LABELS.suspend] ?? 'false') ?? false,
-    ...time('NextRun', next < Infinity ? new Date(next) : undefined),
+    ...timeToApi('NextRun', next < Infinity ? new Date(next) : undefined),
     ...optional('Error', error),
     ...optional('Warning', scheduleWarnings(service)[0]),
   };
@@ -54,7 +54,7 @@ function latestRun(tx: ReadTx, service: Service): JobRunObject {
   const { state, error } = jobOutcome(tx, service);
   const { jobIteration, lastExecution } = service.jobStatus ?? {};
   const number = jobIteration?.index ?? 0;
-  return { Number: number, State: state, Message: error, ...time('StartedAt', lastExecution) };
+  return { Number: number, State: state, Message: error, ...timeToApi('StartedAt', lastExecution) };
 }
 
 function runToApi(run: JobRun): JobRunObject {
@@ -63,13 +63,9 @@ function runToApi(run: JobRun): JobRunObject {
     ...nonZero('Number', run.number),
     State: STATES[run.state],
     Message: run.message,
-    ...time('ScheduledAt', run.scheduledAt),
-    ...time('StartedAt', run.startedAt),
-    ...time('EndedAt', run.endedAt),
+    ...timeToApi('ScheduledAt', run.scheduledAt),
+    ...timeToApi('StartedAt', run.startedAt),
+    ...timeToApi('EndedAt', run.endedAt),
     ...optional('Skipped', skippedUntil && { Until: rfc3339(skippedUntil), Count, Partial }),
   };
-}
-
-function time<K extends string>(key: K, date: Date | undefined) {
-  return optional(key, date && rfc3339(date));
 }

@@ -27,16 +27,14 @@ import { optionPairs } from '../json-fields.ts';
 import { consistencies, mountTypes, propagations } from './container-words.ts';
 
 export function mountToApi(mount: Mount): Api.Mount {
-  const consistency = mount.consistency === Consistency.DEFAULT ? undefined : mount.consistency;
   return {
     Type: mountTypes.toWord(mount.type),
     ...nonEmpty('Source', mount.source),
     ...nonEmpty('Target', mount.target),
     ...onlyTrue('ReadOnly', mount.readonly),
-    ...optional(
-      'Consistency',
-      consistency === undefined ? undefined : consistencies.toWord(consistency),
-    ),
+    ...(mount.consistency !== Consistency.DEFAULT && {
+      Consistency: consistencies.toWord(mount.consistency),
+    }),
     ...optional('BindOptions', mount.bindOptions && bindToApi(mount.bindOptions)),
     ...optional('VolumeOptions', mount.volumeOptions && volumeToApi(mount.volumeOptions)),
     ...optional('TmpfsOptions', mount.tmpfsOptions && tmpfsToApi(mount.tmpfsOptions)),

@@ -10,7 +10,7 @@ import {
 } from '../../../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import { rfc3339 } from '../../http/time.ts';
-import { optional } from '../common.ts';
+import { optional, timeToApi } from '../common.ts';
 
 const PHASES: Partial<Record<Phase, Api.CanaryPhase>> = {
   [Phase.MEASURING]: 'measuring',
@@ -32,9 +32,9 @@ export function canaryStatusToApi(status: CanaryStatus): Api.CanaryStatus {
     IntervalMs: policy.intervalMs,
     Manual: policy.isManual,
     Header: policy.header,
-    ...optional('StartedAt', startedAt && rfc3339(startedAt)),
-    ...optional('StepStartedAt', stepStartedAt && rfc3339(stepStartedAt)),
-    ...optional('EndedAt', endedAt && rfc3339(endedAt)),
+    ...timeToApi('StartedAt', startedAt),
+    ...timeToApi('StepStartedAt', stepStartedAt),
+    ...timeToApi('EndedAt', endedAt),
     Results: status.results.map(comparisonToApi),
     Message: status.message,
     ...optional('Waiting', status.isWaiting),

@@ -6,8 +6,7 @@ import {
   UpdateStatus_UpdateState as UpdateState,
   type UpdateStatus,
 } from '../../../../proto/gen/swarm/types.ts';
-import { rfc3339 } from '../../http/time.ts';
-import { metaToApi, nonEmptyList, optional, words } from '../common.ts';
+import { metaToApi, nonEmptyList, optional, timeToApi, words } from '../common.ts';
 import { ownerToApi } from '../owner.ts';
 import { portToApi } from './published-port.ts';
 import { withDefaults } from './service-defaults.ts';
@@ -85,8 +84,8 @@ function updateStatusToApi(status: UpdateStatus | undefined) {
   return {
     UpdateStatus: {
       State: updateStates.toWord(status.state),
-      ...optional('StartedAt', startedAt && rfc3339(startedAt)),
-      ...optional('CompletedAt', completedAt && rfc3339(completedAt)),
+      ...timeToApi('StartedAt', startedAt),
+      ...timeToApi('CompletedAt', completedAt),
       ...optional('FailedTaskID', status.failedTaskId),
       ...optional('KeptTasks', status.keptTasks),
       // The Docker CLI uses a rollback's message as a format string.
@@ -101,6 +100,6 @@ function updateStatusToApi(status: UpdateStatus | undefined) {
 function jobStatusToApi(status: JobStatus) {
   return {
     JobIteration: { Index: status.jobIteration?.index ?? 0 },
-    ...optional('LastExecution', status.lastExecution && rfc3339(status.lastExecution)),
+    ...timeToApi('LastExecution', status.lastExecution),
   };
 }

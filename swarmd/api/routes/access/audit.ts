@@ -1,9 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import { AUDIT_FILTERS, AUDIT_OUTCOMES } from '../../../../common/api/access/audit.ts';
 import { sleep } from '../../../../common/async/clock.ts';
-import { invalid } from '../../../../common/base/errors.ts';
 import { AUDIT_LIMITS } from '../../../../common/limits/audit.ts';
-import { checkLimit } from '../../../../common/limits/limit.ts';
 import { ClusterReader, type NodeAudit } from '../../../audit/cluster-reader.ts';
 import type { AuditQuery } from '../../../audit/query.ts';
 import type { ApiComponents, RouteGroup } from '../../components.ts';
@@ -44,9 +42,7 @@ export const auditRoutes: RouteGroup = (app, components) => {
 function auditQueryOf(request: FastifyRequest, now: number): AuditQuery {
   const query = new Query(request);
   const filters = new Filters(request, AUDIT_FILTERS, { outcome: AUDIT_OUTCOMES });
-  const limit = query.integer('limit') ?? DEFAULT_LIMIT;
-  if (limit < 0) throw invalid(`invalid value for limit: ${limit} is negative`);
-  checkLimit(AUDIT_LIMITS.records, 'limit', limit);
+  const limit = query.count('limit', AUDIT_LIMITS.records, DEFAULT_LIMIT);
   return {
     since: parseTime(query.string('since'), now),
     until: parseTime(query.string('until'), now),

@@ -1,5 +1,5 @@
 import type { RemovalPreview } from '../../../../common/api/cluster/maintenance.ts';
-import type { MemberStatus, ReadTx } from '../../../../manager/index.ts';
+import type { MemberStatus } from '../../../../manager/index.ts';
 import { lastCopyWarnings, nodeChanges } from '../../../../manager/index.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Membership as Membership } from '../../../../proto/gen/swarm/specs.ts';
@@ -43,7 +43,7 @@ export const nodeRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const version = new Query(request).version('node');
     const spec = nodeSpecFromApi(await readJson(request));
-    const id = await manager.read(idOf(request.params.id));
+    const { id } = await manager.read((tx) => lookUp(tx, 'node', request.params.id));
     const before = manager.readLocal((tx) => tx.get('node', id)?.spec);
     annotate(request, { Detail: nodeChanges(before, spec) });
     await fromManager(
@@ -62,16 +62,12 @@ export const nodeRoutes: RouteGroup = (app, components) => {
 
   app.delete<ById>('/nodes/:id', async (request, reply) => {
     const manager = requireManager(node);
-    const id = await manager.read(idOf(request.params.id));
+    const { id } = await manager.read((tx) => lookUp(tx, 'node', request.params.id));
     const force = new Query(request).flag('force');
     await fromManager(controlFor(manager, request).removeNode({ nodeId: id, force }));
     return reply.send();
   });
 };
-
-function idOf(ref: string) {
-  return (tx: ReadTx) => lookUp(tx, 'node', ref).id;
-}
 
 function byNode(members: readonly MemberStatus[]): Map<string, MemberStatus> {
   return new Map(members.map((member) => [member.nodeId, member]));

@@ -2,7 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { sleep } from '../../../../common/async/clock.ts';
 import { errorMessage, invalid } from '../../../../common/base/errors.ts';
 import { frame } from '../../../../common/docker/containers/multiplex.ts';
-import type { AttachOptions, LogLine, LogOptions } from '../../../../worker/index.ts';
+import type { AttachOptions, LogLine } from '../../../../worker/index.ts';
 import type { ApiComponents, RouteGroup } from '../../components.ts';
 import { isOlderThan } from '../../http/api-version.ts';
 import { type LogQuery, logLine, readLogQuery } from '../../http/log-format.ts';
@@ -38,9 +38,10 @@ export const containerStreamRoutes: RouteGroup = (app, components) => {
   app.get<ByName>('/containers/:name/logs', async (request, reply) => {
     const { config, id } = engine.get(request.params.name);
     const query = readLogQuery(request, components.clock.now());
-    const lines = engine.logs(id, logOptions(query, clientSignal(reply)));
+    const { timestamps: _, details: hasDetails, ...options } = query;
+    const lines = engine.logs(id, { ...options, signal: clientSignal(reply) });
     const tty = config.Tty ?? false;
-    const details = query.details ? engine.logDetails(id) : {};
+    const details = hasDetails ? engine.logDetails(id) : {};
     await logReply(reply, tty, render(lines, { query, details, tty }));
   });
 
@@ -59,19 +60,6 @@ function attachOptions(request: FastifyRequest): AttachOptions {
     logs: query.flag('logs'),
     stream: query.flag('stream'),
     ...(detachKeys ? { detachKeys } : {}),
-  };
-}
-
-function logOptions(query: LogQuery, signal: AbortSignal): LogOptions {
-  const { stdout, stderr, follow, tail, since, until } = query;
-  return {
-    stdout,
-    stderr,
-    follow,
-    signal,
-    ...(tail === undefined ? {} : { tail }),
-    ...(since === undefined ? {} : { since }),
-    ...(until === undefined ? {} : { until }),
   };
 }
 

@@ -7,11 +7,9 @@ import {
 } from '../../../../common/api/health/findings.ts';
 import type { ApiRoute } from '../../../../common/api/routes.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
-import { within } from '../../../../common/async/deadline.ts';
 import { TimeSlices } from '../../../../common/async/time-slices.ts';
-import { invalid, isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
+import { invalid, isSwarmError } from '../../../../common/base/errors.ts';
 import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
-import { checkLimit } from '../../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../../common/limits/routes.ts';
 import {
   diagnose,
@@ -25,7 +23,7 @@ import type { ApiComponents, RouteGroup } from '../../components.ts';
 import { withNodes } from '../../entry/node-stats.ts';
 import { localProxies } from '../../entry/proxies.ts';
 import { listRoutes } from '../../entry/route-list.ts';
-import { requireManager } from '../../guards.ts';
+import { catchUp, requireManager } from '../../guards.ts';
 import { Query } from '../../http/query.ts';
 import { clientSignal } from '../../http/stream-reply.ts';
 import { withLogs } from './finding-logs.ts';
@@ -44,7 +42,8 @@ export const findingRoutes: RouteGroup = (app, components) => {
   app.get('/findings', async (request, reply): Promise<Diagnosis> => {
     const manager = requireManager(node);
     const query = new Query(request);
-    const [ref, type, lines] = [query.string('object'), readType(query), readLogLines(query)];
+    const [ref, type] = [query.string('object'), readType(query)];
+    const lines = query.count('tail', FINDING_LIMITS.logLines);
     const raft = {
       hasLeader: await hasLeader(manager, clock),
       members: manager.members(),
@@ -70,11 +69,9 @@ export const findingRoutes: RouteGroup = (app, components) => {
 
 /** A linearizable read, after which the local store is current. */
 async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {
-  const late = () => new SwarmError('SWM_NO_LEADER', 'no leader responded');
   try {
-    return await within(clock, { ms: leaderTimeoutMs(manager), late }, (signal) =>
-      manager.read(() => true, signal),
-    );
+    await catchUp(manager, clock, leaderTimeoutMs(manager));
+    return true;
   } catch (error) {
     if (isSwarmError(error, 'SWM_NO_LEADER') || manager.storageFault) return false;
     throw error;
@@ -103,11 +100,4 @@ function readType(query: Query): ObjectType | undefined {
   if (!type) throw invalid(`invalid type "${text}": expected ${OBJECT_TYPES.join(', ')}`);
   if (!query.string('object')) throw invalid(`a type needs the name or ID of a ${type}`);
   return type;
-}
-
-function readLogLines(query: Query): number {
-  const lines = query.integer('tail') ?? 0;
-  if (lines < 0) throw invalid(`invalid value for tail: ${lines} is negative`);
-  checkLimit(FINDING_LIMITS.logLines, 'tail', lines);
-  return lines;
 }

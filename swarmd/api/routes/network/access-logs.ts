@@ -1,6 +1,4 @@
 import { type Pacing, TimeSlices } from '../../../../common/async/time-slices.ts';
-import { invalid } from '../../../../common/base/errors.ts';
-import { checkLimit } from '../../../../common/limits/limit.ts';
 import { ROUTE_LIMITS } from '../../../../common/limits/routes.ts';
 import { restrictedAccess } from '../../access/access.ts';
 import type { RouteGroup } from '../../components.ts';
@@ -53,10 +51,7 @@ export const accessLogRoutes: RouteGroup = (app, components) => {
 
 function readTail(query: Query): number {
   if (query.string('tail') === 'all') return ROUTE_LIMITS.logTail.max;
-  const tail = query.integer('tail') ?? DEFAULT_TAIL;
-  if (tail < 0) throw invalid(`invalid value for tail: ${tail} is negative`);
-  checkLimit(ROUTE_LIMITS.logTail, 'tail', tail);
-  return tail;
+  return query.count('tail', ROUTE_LIMITS.logTail, DEFAULT_TAIL);
 }
 
 async function* jsonLines(pacing: Pacing, entries: readonly object[]): AsyncGenerator<string> {

@@ -2,7 +2,7 @@ import { membershipOf } from '../../../../common/docker/logs/log-selector.ts';
 import { containerIn } from '../../../../manager/index.ts';
 import { LogSelector } from '../../../../proto/gen/swarm/logs.ts';
 import { restrictedAccess } from '../../access/access.ts';
-import { findRemoved, findRemovedStack } from '../../access/removed-logs.ts';
+import { findRemoved, findRemovedStack, type Wanted } from '../../access/removed-logs.ts';
 import type { RouteGroup } from '../../components.ts';
 import { requireManager } from '../../guards.ts';
 import type { ById } from '../../http/params.ts';
@@ -34,11 +34,7 @@ async function serviceTarget(context: LogsContext, ref: string): Promise<LogTarg
     const { id, spec } = await context.manager.read((tx) => lookUp(tx, 'service', ref));
     return { selector: selectorOf(id), tty: containerIn(spec?.task)?.tty ?? false };
   } catch (error) {
-    const { id, tty } = await findRemoved(
-      context.manager,
-      { kind: 'service', ref, ...readerOf(context) },
-      error,
-    );
+    const { id, tty } = await removed(context, 'service', ref, error);
     return { selector: selectorOf(id), tty, checksOwners: true };
   }
 }
@@ -51,11 +47,7 @@ async function taskTarget(context: LogsContext, ref: string): Promise<LogTarget>
       tty: containerIn(spec)?.tty ?? false,
     };
   } catch (error) {
-    const { id, nodeId, tty } = await findRemoved(
-      context.manager,
-      { kind: 'task', ref, ...readerOf(context) },
-      error,
-    );
+    const { id, nodeId, tty } = await removed(context, 'task', ref, error);
     return {
       selector: LogSelector.fromPartial({ search: { taskPrefix: id, nodeId } }),
       tty,
@@ -83,6 +75,8 @@ async function stackTarget(context: LogsContext, stack: string): Promise<LogTarg
   return { selector, tty: false, checksOwners: true };
 }
 
-function readerOf({ reply, request }: LogsContext) {
-  return { caller: restrictedAccess(request)?.caller, signal: clientSignal(reply) };
+function removed(context: LogsContext, kind: Wanted['kind'], ref: string, failure: unknown) {
+  const { manager, reply, request } = context;
+  const caller = restrictedAccess(request)?.caller;
+  return findRemoved(manager, { kind, ref, caller, signal: clientSignal(reply) }, failure);
 }

@@ -14,7 +14,7 @@ import { callerOf, setCaller } from '../../../../swarmd/api/access/caller.ts';
 import { createApp } from '../../../../swarmd/api/app.ts';
 import type { ApiComponents } from '../../../../swarmd/api/components.ts';
 import { EventHub } from '../../../../swarmd/api/events/event-hub.ts';
-import { EventSources } from '../../../../swarmd/api/events/event-sources.ts';
+import { feedEvents } from '../../../../swarmd/api/events/event-sources.ts';
 import type {
   InitRequest,
   JoinRequest,
@@ -149,7 +149,6 @@ export interface ApiBench {
   readonly app: FastifyInstance;
   readonly control: ControlBench;
   readonly manager: FakeManager;
-  readonly sources: EventSources;
   /** Sends a request with a JSON body and reads a JSON answer. */
   call(
     method: NonNullable<InjectOptions['method']>,
@@ -189,8 +188,7 @@ export async function apiBench(
   const node = new FakeNode();
   const manager = new FakeManager(control);
   const events = new EventHub();
-  const sources = new EventSources({ node, events, clock: systemClock });
-  await sources.start();
+  feedEvents({ node, events, clock: systemClock });
   if (init.swarm !== false) {
     await addNode(control, NODE_ID, 'host1', NodeRole.MANAGER);
     control.members.push({
@@ -217,7 +215,6 @@ export async function apiBench(
     app,
     control,
     manager,
-    sources,
     async call(method, url, body, headers = {}) {
       const response = await app.inject({
         method,

@@ -11,7 +11,7 @@ import {
 import { PullEvents } from '../../../../swarmd/api/events/arrival-events.ts';
 import { clusterEvents } from '../../../../swarmd/api/events/cluster-events.ts';
 import { EventHub } from '../../../../swarmd/api/events/event-hub.ts';
-import { EventSources } from '../../../../swarmd/api/events/event-sources.ts';
+import { feedEvents } from '../../../../swarmd/api/events/event-sources.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
 import { networkSpec, serviceSpec } from '../../manager/control-fixture.ts';
 import { apiBench } from './bench.ts';
@@ -158,8 +158,7 @@ test('the hub forgets the oldest events', () => {
 test('the sources follow the manager as it comes and goes', async () => {
   const bench = await apiBench();
   const events = new EventHub();
-  const sources = new EventSources({ node: bench.node, events, clock: new VirtualClock() });
-  await sources.start();
+  const stop = feedEvents({ node: bench.node, events, clock: new VirtualClock() });
   const names = () =>
     events.past(0, Number.MAX_SAFE_INTEGER).map((event) => event.attributes['name']);
   await bench.control.control.createNetwork({ spec: networkSpec('one') });
@@ -167,7 +166,7 @@ test('the sources follow the manager as it comes and goes', async () => {
   await bench.control.control.createNetwork({ spec: networkSpec('two') });
   bench.node.become({ role: 'manager' }, bench.manager);
   await bench.control.control.createNetwork({ spec: networkSpec('three') });
-  await sources.stop();
+  stop();
   await bench.control.control.createNetwork({ spec: networkSpec('four') });
   assert.deepEqual(names(), ['one', 'three']);
 });

@@ -84,7 +84,6 @@ test("a lost quorum closes a user's streams, and the session resumes with the qu
     userId: 'u',
     kind: 1,
     digest: Buffer.of(1),
-    credentialId: 'c',
     expiresAt: Infinity,
   };
   let hasLeader = true;
