@@ -36,7 +36,7 @@ export const COPY_PATH = '/cluster/image-copy';
  * follow the index in the body of `send`.
  */
 export const TRANSFER_PATH = '/cluster/volume-transfer';
-/** Takes a `StandbyRequest` as a JSON line, and responds as a job: see serve-job.ts. */
+/** Takes a `StandbyRequest` as a JSON line, and responds as a job: see server/job.ts. */
 export const STANDBY_PATH = '/cluster/standby';
 
 /** POST: a job of a backup run. The body is a `BackupRequest`, with the target's credentials. */

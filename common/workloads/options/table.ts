@@ -241,7 +241,7 @@ const TABLE = {
     reachesHost: always,
     settings: (value) => ({ Runtime: parse.runtimeName(value) }),
   },
-  // The label has only the options that `Privileges` cannot express: see service-security.ts.
+  // The label has only the options that `Privileges` cannot express: see swarmctl/service/spec/security.ts.
   'security-opt': {
     syntax: 'option',
     summary:

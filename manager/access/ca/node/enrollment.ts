@@ -26,8 +26,7 @@ import { obtainCertificate } from './obtain-certificate.ts';
 import { isUnreachable, tryEach } from './try-each.ts';
 import { type JoinComponents, withdraw } from './withdrawal.ts';
 
-const TIMEOUT_MS = 5_000;
-
+const HANDSHAKE_TIMEOUT_MS = 5_000;
 const RPC_TIMEOUT_MS = 5_000;
 const ROUNDS = 5;
 const ROUND_PAUSE_MS = 2_000;
@@ -237,7 +236,9 @@ export function peerCertificate(
       socket.destroy();
       reject(new SwarmError('SWM_UNAVAILABLE', `TLS handshake with ${addr} failed: ${reason}`));
     };
-    const timer = clock.setTimer(TIMEOUT_MS, () => fail(`no answer within ${TIMEOUT_MS / 1000} s`));
+    const timer = clock.setTimer(HANDSHAKE_TIMEOUT_MS, () =>
+      fail(`no answer within ${HANDSHAKE_TIMEOUT_MS / 1000} s`),
+    );
     socket.on('error', (error) => fail(error.message));
     socket.once('secureConnect', () => {
       const { raw } = socket.getPeerCertificate();
