@@ -9,9 +9,10 @@ import {
   type WebhookTestResult,
 } from '../../common/api/health/alerts.ts';
 import { CliError } from '../base/cli-error.ts';
-import { type Context, forEachName, print } from '../output/context.ts';
+import { type Context, print } from '../output/context.ts';
 import { ago, naturalCompare } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
+import { removeEach } from '../output/remove.ts';
 
 const ALERT_COLUMNS: readonly Column<AlertObject>[] = [
   { key: 'Kind', header: 'ALERT', value: ({ kind }) => kind },
@@ -85,12 +86,7 @@ export function register(program: Command, context: Context): void {
     .alias('remove')
     .description('Remove webhooks, with their undelivered notifications')
     .argument('<webhook...>')
-    .action((names: string[]) =>
-      forEachName(context, names, async (name) => {
-        await context.api.delete(pathOf(name));
-        print(context, name);
-      }),
-    );
+    .action((names: string[]) => removeEach(context, names, pathOf));
 }
 
 async function create(

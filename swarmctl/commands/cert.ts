@@ -6,7 +6,7 @@ import { humanDuration } from '../../common/formats/units.ts';
 import { CliError } from '../base/cli-error.ts';
 import { filtersQuery } from '../client/client.ts';
 import { poll } from '../client/poll.ts';
-import { collect, parseDuration } from '../options/parse.ts';
+import { filterOption, parseDuration } from '../options/parse.ts';
 import { type Context, forEachName, print } from '../output/context.ts';
 import { ago } from '../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../output/list.ts';
@@ -41,7 +41,7 @@ export function register(parent: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List the certificates of routes')
-    .option('-f, --filter <key=value>', 'filter by host, state or tls', collect, [])
+    .option(...filterOption('host, state or tls'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print hosts only')
     .action(async (flags: ListOptions & { filter: string[] }) => {

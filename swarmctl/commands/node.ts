@@ -4,7 +4,7 @@ import type { Info, NodeObject, NodeSpec, TlsInfo } from '../../common/api/docke
 import { capitalize, splitPair } from '../../common/base/text.ts';
 import { CliError } from '../base/cli-error.ts';
 import { filtersQuery } from '../client/client.ts';
-import { collect, parseAvailability, toMap } from '../options/parse.ts';
+import { collect, filterOption, parseAvailability, toMap } from '../options/parse.ts';
 import { type Context, forEachName, print } from '../output/context.ts';
 import { naturalCompare } from '../output/human.ts';
 import { inspectAll } from '../output/inspect.ts';
@@ -58,12 +58,7 @@ export function register(program: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List nodes')
-    .option(
-      '-f, --filter <key=value>',
-      'filter by id, label, membership, name, node.label or role',
-      collect,
-      [],
-    )
+    .option(...filterOption('id, label, membership, name, node.label or role'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action((flags) => list(context, flags));
@@ -78,7 +73,7 @@ export function register(program: Command, context: Context): void {
     .command('ps')
     .description('List tasks on nodes')
     .argument('[node...]', 'node name or ID (default: this node)')
-    .option('-f, --filter <key=value>', 'filter by id, label, name or desired-state', collect, [])
+    .option(...filterOption('id, label, name or desired-state'))
     .option(...LIST_FORMAT)
     .option('--no-resolve', 'print IDs instead of names')
     .option('--no-trunc', 'do not truncate IDs and errors')

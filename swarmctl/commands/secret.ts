@@ -4,11 +4,12 @@ import type { Versioned } from '../../common/api/docker/objects.ts';
 import { readAtMost } from '../../common/async/read-at-most.ts';
 import { CliError } from '../base/cli-error.ts';
 import { filtersQuery } from '../client/client.ts';
-import { collect, toMap } from '../options/parse.ts';
+import { collect, filterOption, toMap } from '../options/parse.ts';
 import { type Context, forEachName, print } from '../output/context.ts';
 import { ago, labelsText, naturalCompare } from '../output/human.ts';
-import { inspectAll } from '../output/inspect.ts';
+import { addInspect } from '../output/inspect.ts';
 import { type Column, LIST_FORMAT, printList } from '../output/list.ts';
+import { removeEach } from '../output/remove.ts';
 import { type RotateFlags, rotate } from '../service/rotate.ts';
 
 interface SecretObject extends Versioned {
@@ -27,11 +28,6 @@ interface CreateFlags {
   templateDriver?: string;
 }
 
-interface InspectFlags {
-  format?: string;
-  pretty?: boolean;
-}
-
 type Kind = 'secret' | 'config';
 
 /** The largest config; secrets may have half of it, as the managers say. */
@@ -43,13 +39,14 @@ export function register(program: Command, context: Context): void {
     const group = program.command(kind).description(`Manage ${kind}s`);
     addCreate(group, context, kind);
     addList(group, context, kind);
-    group
-      .command('inspect')
-      .description(`Show details of ${kind}s`)
-      .argument(`<${kind}...>`)
-      .option('-f, --format <template>', 'output format: a Go template or "json"')
-      .option('--pretty', 'print a human-readable summary')
-      .action((names: string[], flags: InspectFlags) => inspect(context, kind, names, flags));
+    const fetch = (name: string) => context.api.get<SecretObject>(pathOf(kind, name));
+    addInspect(group, context, {
+      kind,
+      fetch,
+      missing: (name) => `Error response from daemon: ${kind} ${name} not found`,
+      pretty: (names) =>
+        forEachName(context, names, async (name) => prettyPrint(context, await fetch(name))),
+    });
     group
       .command('rotate')
       .description(
@@ -67,12 +64,7 @@ export function register(program: Command, context: Context): void {
       .alias('remove')
       .description(`Remove ${kind}s`)
       .argument(`<${kind}...>`)
-      .action((names: string[]) =>
-        forEachName(context, names, async (name) => {
-          await context.api.delete(pathOf(kind, name));
-          print(context, name);
-        }),
-      );
+      .action((names: string[]) => removeEach(context, names, (name) => pathOf(kind, name)));
   }
 }
 
@@ -133,7 +125,7 @@ function addList(group: Command, context: Context, kind: Kind): void {
     .command('ls')
     .alias('list')
     .description(`List ${kind}s`)
-    .option('-f, --filter <key=value>', 'filter by id, label or name', collect, [])
+    .option(...filterOption('id, label or name'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: { filter: string[]; format?: string; quiet?: boolean }) => {
@@ -159,20 +151,6 @@ function columns(kind: Kind): Column<SecretObject>[] {
     { key: 'UpdatedAt', header: 'UPDATED', value: ({ UpdatedAt }) => ago(UpdatedAt, now) },
     { key: 'Labels', header: 'LABELS', value: ({ Spec }) => labelsText(Spec.Labels), hidden: true },
   ];
-}
-
-async function inspect(
-  context: Context,
-  kind: Kind,
-  names: readonly string[],
-  flags: InspectFlags,
-): Promise<void> {
-  const fetch = (name: string) => context.api.get<SecretObject>(pathOf(kind, name));
-  if (flags.pretty) {
-    return forEachName(context, names, async (name) => prettyPrint(context, await fetch(name)));
-  }
-  const missing = (name: string) => `Error response from daemon: ${kind} ${name} not found`;
-  return inspectAll(context, names, flags.format, fetch, missing);
 }
 
 function prettyPrint(context: Context, { ID, CreatedAt, UpdatedAt, Spec }: SecretObject): void {

@@ -1,4 +1,5 @@
 import { compact } from '../../common/base/compact.ts';
+import { splitOnce } from '../../common/base/text.ts';
 import { deviceConfig } from '../../common/docker/containers/devices.ts';
 import { CliError } from '../base/cli-error.ts';
 import { endpointsOf } from '../options/container-networks.ts';
@@ -132,12 +133,8 @@ function anonymousVolumes(flags: CreateFlags): string[] {
 }
 
 function tmpfs(values: readonly string[]): Record<string, string> {
-  return Object.fromEntries(
-    values.map((value) => {
-      const colon = value.indexOf(':');
-      return colon < 0 ? [value, ''] : [value.slice(0, colon), value.slice(colon + 1)];
-    }),
-  );
+  const mounts = values.map((value) => splitOnce(value, ':'));
+  return Object.fromEntries(mounts.map(([path, options = '']) => [path, options]));
 }
 
 function logConfig({ logDriver, logOpt }: CreateFlags): object | undefined {

@@ -6,19 +6,13 @@ import { pullImage } from '../images/pull.ts';
 import { parseImage } from '../images/reference.ts';
 import { type Context, describeError } from '../output/context.ts';
 import { progressTarget } from '../output/json-progress.ts';
-import { createBody } from './create-body.ts';
-import type { CreateFlags } from './flags.ts';
+import { type CreateInput, createBody } from './create-body.ts';
 import { consoleSize } from './session.ts';
 
 /** Docker's exit code for what went wrong before the container's own command ran. */
 export const EXIT_NOT_RUN = 125;
 
-export interface CreateRequest {
-  readonly image: string;
-  readonly command: readonly string[];
-  readonly flags: CreateFlags;
-  readonly attach: ReadonlySet<string>;
-}
+type CreateRequest = Omit<CreateInput, 'caller' | 'consoleSize'>;
 
 /** Creates a container, having pulled its image if need be, and returns its id. */
 export async function createContainer(context: Context, request: CreateRequest): Promise<string> {

@@ -3,6 +3,9 @@ import type { DeviceRequest } from '../../common/docker/containers/devices.ts';
 import { type NetworkOption, parseContainerNetwork } from '../options/container-networks.ts';
 import { type PortMapping, parseExpose, parseMapping } from '../options/container-ports.ts';
 import {
+  DEVICE_SYNTAX,
+  parseDevice,
+  parseGpus,
   parseHost,
   parseRestart,
   parseStream,
@@ -10,10 +13,10 @@ import {
   type RestartPolicy,
   type VolumeOption,
 } from '../options/container-values.ts';
-import { DEVICE_SYNTAX, parseDevice, parseGpus } from '../options/devices.ts';
 import { aliasFlag, refuseContentTrust, refuseFlag } from '../options/docker-flags.ts';
+import { ENV } from '../options/environment.ts';
 import { addHealthFlags, type HealthFlags } from '../options/health.ts';
-import { parseMount } from '../options/mount.ts';
+import { MOUNT } from '../options/mount.ts';
 import {
   collect,
   collectParsed,
@@ -112,19 +115,18 @@ function checkDetachKeys(text: string): string {
   }
 }
 
-export function addSigProxy(command: Command): Command {
-  return command.addOption(
-    new Option('--sig-proxy <bool>', 'forward signals to the container process')
-      .argParser(parseBoolean)
-      .default(true),
-  );
-}
+export const SIG_PROXY = [
+  '--sig-proxy <bool>',
+  'forward signals to the container process',
+  parseBoolean,
+  true,
+] as const;
 
 export function addRunFlags(command: Command): Command {
-  const withCreate = addCreateFlags(command)
+  return addCreateFlags(command)
     .option('-d, --detach', 'run in the background and print the container ID')
-    .option(...DETACH_KEYS);
-  return addSigProxy(withCreate);
+    .option(...DETACH_KEYS)
+    .option(...SIG_PROXY);
 }
 
 export function addCreateFlags(command: Command): Command {
@@ -149,12 +151,7 @@ function addProcessFlags(command: Command): void {
     .option('--annotation <key=value>', 'pass an annotation to the OCI runtime', collect, [])
     .option('--cidfile <file>', 'write the container ID to a file')
     .option('--entrypoint <command>', "override the image's ENTRYPOINT")
-    .option(
-      '-e, --env <key=value>',
-      'set an environment variable; KEY alone copies its value from the current environment',
-      collect,
-      [],
-    )
+    .option(...ENV)
     .option('--env-file <file>', 'read environment variables from a file', collect, [])
     .option('--init', 'run an init process that reaps zombies')
     .option('-i, --interactive', 'keep stdin open')
@@ -246,12 +243,7 @@ function addStorageFlags(command: Command): void {
       collectParsed(parseGpus),
       [],
     )
-    .option(
-      '--mount <mount>',
-      'add a mount: type=…,source=…,target=…',
-      collectParsed(parseMount),
-      [],
-    )
+    .option(...MOUNT)
     .option('--read-only', 'mount the root file system read-only')
     .option('--shm-size <bytes>', 'size of /dev/shm, e.g. 128m (default: 64m)', parseBytes)
     .option('--tmpfs <path[:options]>', 'mount a tmpfs', collect, [])

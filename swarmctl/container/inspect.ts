@@ -6,11 +6,9 @@ export interface ContainerDetail {
   readonly Id: string;
   readonly Name: string;
   readonly State: {
-    readonly Status: string;
     readonly Running: boolean;
     readonly Paused: boolean;
     readonly Restarting: boolean;
-    readonly ExitCode: number;
   };
   readonly Config: { readonly Tty: boolean; readonly OpenStdin: boolean };
   readonly HostConfig: { readonly AutoRemove?: boolean };

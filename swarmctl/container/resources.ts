@@ -1,4 +1,5 @@
 /** The resource limits of `run`, `create` and `update`: their flags, and their fields in the API. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Ulimit } from '../../common/api/docker/objects.ts';
 import { compact } from '../../common/base/compact.ts';
@@ -6,7 +7,7 @@ import { errorMessage } from '../../common/base/errors.ts';
 import { BLKIO_WEIGHT } from '../../common/docker/containers/cgroup-options.ts';
 import { deviceValue } from '../../common/workloads/options/values.ts';
 import { CliError } from '../base/cli-error.ts';
-import { parseUlimit } from '../options/container-values.ts';
+import { parseSwap, ULIMIT } from '../options/container-values.ts';
 import { ignoreFlag, refuseFlag } from '../options/docker-flags.ts';
 import {
   collectParsed,
@@ -100,12 +101,7 @@ export function addResourceFlags(command: Command): void {
     .option('--oom-kill-disable', 'exempt the container from the OOM killer')
     .option('--oom-score-adj <n>', 'OOM score adjustment (-1000 to 1000)', parseInteger)
     .option('--cgroup-parent <path>', 'parent cgroup of the container, or a systemd slice')
-    .option(
-      '--ulimit <name=soft[:hard]>',
-      'set a resource limit, e.g. nofile=1024:2048',
-      collectParsed(parseUlimit),
-      [],
-    );
+    .option(...ULIMIT);
   for (const [flag, counterpart] of Object.entries(WINDOWS_FLAGS)) {
     refuseFlag(command, flag, `it is for Windows containers; use ${counterpart}`, ['0']);
   }
@@ -148,8 +144,6 @@ export function resources(flags: ResourceFlags): object {
     OomScoreAdj: flags.oomScoreAdj,
   };
 }
-
-const parseSwap = (text: string): number => (text === '-1' ? -1 : parseBytes(text));
 
 /** A weight of 0 means "not set". */
 function parseWeight(text: string): number {

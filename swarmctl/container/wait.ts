@@ -4,7 +4,7 @@ import { type Context, describeError } from '../output/context.ts';
 import { EXIT_NOT_RUN } from './create.ts';
 import { containerPath } from './paths.ts';
 
-interface WaitAnswer {
+export interface WaitAnswer {
   readonly StatusCode: number;
   readonly Error?: { readonly Message: string } | null;
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Query } from '../client/client.ts';
-import { parseUlimit } from '../options/container-values.ts';
+import { parseSwap, parseUlimit } from '../options/container-values.ts';
 import { collectParsed, parseBytes, parseCount, parseInteger } from '../options/parse.ts';
 
 /** Resource limits of a build's RUN steps. */
@@ -26,9 +26,7 @@ export function addBuildLimitFlags(command: Command): Command {
     .option('--cpuset-cpus <list>', 'CPUs that RUN steps may use, e.g. 0-3 or 0,1')
     .option('--cpuset-mems <list>', 'NUMA memory nodes that RUN steps may use')
     .option('-m, --memory <bytes>', 'memory limit of RUN steps, e.g. 512m', parseBytes)
-    .option('--memory-swap <bytes>', 'limit on memory plus swap; -1 for unlimited swap', (text) =>
-      text === '-1' ? -1 : parseBytes(text),
-    )
+    .option('--memory-swap <bytes>', 'limit on memory plus swap; -1 for unlimited swap', parseSwap)
     .option('--shm-size <bytes>', 'size of /dev/shm, e.g. 128m', parseBytes)
     .option('--ulimit <name=soft[:hard]>', 'set a ulimit', collectParsed(parseUlimit), []);
 }

@@ -1,6 +1,12 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import type { Ulimit } from '../../common/api/docker/objects.ts';
+import { errorMessage } from '../../common/base/errors.ts';
+import {
+  type DeviceRequest,
+  deviceSource,
+  gpuRequest,
+} from '../../common/docker/containers/devices.ts';
 import { exactInteger } from '../../common/formats/json/large-integer.ts';
 import { readTextFile } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
@@ -8,6 +14,7 @@ import { withoutBrackets } from '../../common/net/ip-port.ts';
 import { CliError } from '../base/cli-error.ts';
 import { parseJsonObject } from './json.ts';
 import { refuseWindowsSource } from './mount.ts';
+import { collectParsed, parseBytes } from './parse.ts';
 
 export interface RestartPolicy {
   readonly Name: string;
@@ -81,3 +88,30 @@ export function parseUlimit(text: string): Ulimit {
     Hard: match[3] === undefined ? soft : exactInteger(match[3]),
   };
 }
+
+export const parseSwap = (text: string): number => (text === '-1' ? -1 : parseBytes(text));
+
+export const DEVICE_SYNTAX = 'HOST[:CONTAINER][:rwm], or a CDI name such as vendor.com/gpu=0';
+
+/** Validates a `--device` value. */
+export function parseDevice(text: string): string {
+  try {
+    deviceSource(text);
+    return text;
+  } catch (error) {
+    throw new InvalidArgumentError(`${errorMessage(error)}.`);
+  }
+}
+
+export function parseGpus(text: string): DeviceRequest {
+  const request = gpuRequest(text);
+  if (request) return request;
+  throw new InvalidArgumentError(`"${text}": use all, a count, or device=ID[,ID…].`);
+}
+
+export const ULIMIT = [
+  '--ulimit <name=soft[:hard]>',
+  'set a resource limit, e.g. nofile=1024:2048',
+  collectParsed(parseUlimit),
+  [] as Ulimit[],
+] as const;

@@ -3,6 +3,14 @@ import { LINE_COMMENTS, readTextFile } from '../../common/formats/text-file.ts';
 import { CONFIG_FILE_LIMITS } from '../../common/limits/config-file.ts';
 import { CliError } from '../base/cli-error.ts';
 import type { Caller } from '../output/context.ts';
+import { collect } from './parse.ts';
+
+export const ENV = [
+  '-e, --env <key=value>',
+  'set an environment variable; KEY alone copies its value from the current environment',
+  collect,
+  [] as string[],
+] as const;
 
 /**
  * `--env-file` and `--env` as a container's environment, later ones over earlier ones. A name

@@ -1,8 +1,9 @@
 import { InvalidArgumentError } from 'commander';
+import { booleanOf } from '../../common/base/boolean.ts';
 import { splitPair } from '../../common/base/text.ts';
 import { tmpfsOptionPairs } from '../../common/docker/containers/tmpfs-options.ts';
 import { IS_WINDOWS, isWindowsPath } from '../base/platform/paths.ts';
-import { parseBooleanField, parseBytes, parseFields, parseFileMode } from './parse.ts';
+import { collectParsed, parseBytes, parseFields, parseFileMode } from './parse.ts';
 
 type Json = Record<string, unknown>;
 
@@ -87,4 +88,18 @@ export function refuseWindowsSource(source: string): void {
   throw new InvalidArgumentError(
     'The source is a Windows path, but a bind mount takes a path on the node. Copy the files with "swarmctl cp", or mount them in a Compose file.',
   );
+}
+
+export const MOUNT = [
+  '--mount <mount>',
+  'add a mount: type=…,source=…,target=…',
+  collectParsed(parseMount),
+  [] as Json[],
+] as const;
+
+/** A field such as `readonly` in `--mount`, which is true without a value. */
+function parseBooleanField(key: string, value: string): boolean {
+  const parsed = value === '' || booleanOf(value);
+  if (parsed !== undefined) return parsed;
+  throw new InvalidArgumentError(`invalid value for ${key}: "${value}" is not true or false.`);
 }

@@ -45,13 +45,6 @@ export function parseBoolean(value: string): boolean {
   throw new InvalidArgumentError(`"${value}" is not true or false.`);
 }
 
-/** A field such as `readonly` in `--mount`, which is true without a value. */
-export function parseBooleanField(key: string, value: string): boolean {
-  const parsed = value === '' || booleanOf(value);
-  if (parsed !== undefined) return parsed;
-  throw new InvalidArgumentError(`invalid value for ${key}: "${value}" is not true or false.`);
-}
-
 /** File permission bits: 644, 0644 or 0o644. */
 export function parseFileMode(value: string): number {
   const [, digits] = /^(?:0o|0)?([0-7]{1,4})$/.exec(value.trim()) ?? [];
@@ -103,18 +96,6 @@ export function parseFields(text: string): [string, string][] {
   });
 }
 
-/**
- * A time for the API, in seconds since the epoch: of a date as it is written, or of a duration
- * before `now` (milliseconds). What is neither goes to the server as it is, which explains it.
- */
-export function toTimestamp(text: string | undefined, now: number): string | undefined {
-  if (text === undefined || text === '') return undefined;
-  if (/^\d+(\.\d+)?$/.test(text)) return text;
-  if (/^\d{4}-\d{2}-\d{2}/.test(text)) {
-    const date = Date.parse(text);
-    return Number.isNaN(date) ? text : (date / 1_000).toFixed(9);
-  }
-  const duration = text.replace(/^(\d+)d/, (_, days) => `${days * 24}h`);
-  if (!/^[\d.]+(ns|us|µs|ms|s|m|h)/.test(duration)) return text;
-  return ((now - parseDuration(duration) / 1e6) / 1_000).toFixed(9);
+export function filterOption(keys: string) {
+  return ['-f, --filter <key=value>', `filter by ${keys}`, collect, [] as string[]] as const;
 }

@@ -45,3 +45,7 @@ export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T
 export function reclaimed(bytes: number): string {
   return `Total reclaimed space: ${humanSize(bytes)}`;
 }
+
+export function titled(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : [title, ...lines, ''];
+}

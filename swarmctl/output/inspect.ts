@@ -12,17 +12,22 @@ export function addInspect(
     readonly kind: string;
     readonly fetch: (name: string, flags: Readonly<Record<string, unknown>>) => Promise<unknown>;
     readonly missing: (name: string) => string;
+    /** Adds `--pretty`, and prints its output. */
+    readonly pretty?: (names: string[]) => Promise<void>;
   },
 ): Command {
-  const { fetch, kind, missing } = init;
-  return parent
+  const { fetch, kind, missing, pretty } = init;
+  const command = parent
     .command('inspect')
     .description(`Show details of ${kind}s`)
     .argument(`<${kind}...>`)
-    .option('-f, --format <template>', 'output format: a Go template or "json"')
-    .action((names: string[], flags) =>
-      inspectAll(context, names, flags.format, (name) => fetch(name, flags), missing),
-    );
+    .option('-f, --format <template>', 'output format: a Go template or "json"');
+  if (pretty) command.option('--pretty', 'print a human-readable summary');
+  return command.action((names: string[], flags) =>
+    pretty && flags.pretty
+      ? pretty(names)
+      : inspectAll(context, names, flags.format, (name) => fetch(name, flags), missing),
+  );
 }
 
 /**

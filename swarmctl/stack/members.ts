@@ -7,7 +7,7 @@ import { filtersQuery, ignoreNotFound } from '../client/client.ts';
 import { parseCount } from '../options/parse.ts';
 import type { Context } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
-import { sleepingText } from '../service/sleeping.ts';
+import { sleepingText } from '../service/warnings.ts';
 
 export function indexOption(): Option {
   const help = 'the replica, by its number in "stack ps"';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CliError } from '../../base/cli-error.ts';
 import { notRun, startExitCode } from '../../container/create.ts';
-import { addSigProxy, DETACH_KEYS } from '../../container/flags.ts';
+import { DETACH_KEYS, SIG_PROXY } from '../../container/flags.ts';
 import { runInForeground } from '../../container/foreground.ts';
 import { type ContainerDetail, inspectContainer } from '../../container/inspect.ts';
 import { containerPath } from '../../container/paths.ts';
@@ -24,15 +24,14 @@ interface StartFlags {
 }
 
 export function register(parent: Command, context: Context): void {
-  const attachCommand = parent
+  parent
     .command('attach')
     .description('Attach the terminal to a running container')
     .argument('<container>')
     .option(...DETACH_KEYS)
-    .option('--no-stdin', 'attach to stdout and stderr only');
-  addSigProxy(attachCommand).action((name: string, flags: AttachFlags) =>
-    attach(context, name, flags),
-  );
+    .option('--no-stdin', 'attach to stdout and stderr only')
+    .option(...SIG_PROXY)
+    .action((name: string, flags: AttachFlags) => attach(context, name, flags));
   const startCommand = parent
     .command('start')
     .description('Start stopped containers')

@@ -3,13 +3,10 @@ import { humanSize } from '../../../common/formats/units.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { parseAddress } from '../../container/copy/address.ts';
 import { copyIn } from '../../container/copy/copy-in.ts';
-import { copyOut } from '../../container/copy/copy-out.ts';
+import { type CopyOptions, copyOut } from '../../container/copy/copy-out.ts';
 import type { Context } from '../../output/context.ts';
 
-export interface CopyFlags {
-  archive?: boolean;
-  asUser?: boolean;
-  followLink?: boolean;
+export interface CopyFlags extends CopyOptions {
   quiet?: boolean;
 }
 
@@ -40,11 +37,6 @@ export async function copy(
   flags: CopyFlags,
 ): Promise<void> {
   const [from, to] = [parseAddress(source), parseAddress(destination)];
-  const options = {
-    archive: flags.archive ?? false,
-    followLink: flags.followLink ?? false,
-    asUser: flags.asUser,
-  };
   const report = (text: string) => {
     if (context.isTerminal && !flags.quiet) context.err.write(`Successfully copied ${text}\n`);
   };
@@ -53,10 +45,10 @@ export async function copy(
   }
   if (from.container !== undefined) {
     const path = from.path.startsWith('/') ? from.path : `/${from.path}`;
-    const bytes = await copyOut(context, { container: from.container, path }, to.path, options);
+    const bytes = await copyOut(context, { container: from.container, path }, to.path, flags);
     if (to.path !== '-') report(`${humanSize(bytes)} to ${to.path}`);
   } else if (to.container !== undefined) {
-    await copyIn(context, from.path, { container: to.container, path: to.path }, options);
+    await copyIn(context, from.path, { container: to.container, path: to.path }, flags);
     report(`${source} to ${destination}`);
   } else throw new CliError('must specify at least one container source');
 }

@@ -1,5 +1,6 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { systemClock } from '../../../common/async/clock.ts';
+import { type RetryPolicy, retry } from '../../../common/async/retry.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError } from '../../client/client.ts';
 import { EXIT_NOT_RUN, startExitCode } from '../../container/create.ts';
@@ -13,7 +14,7 @@ import {
   runSession,
   type TerminalSize,
 } from '../../container/session.ts';
-import { environment } from '../../options/environment.ts';
+import { ENV, environment } from '../../options/environment.ts';
 import { collect } from '../../options/parse.ts';
 import { type Context, describeError } from '../../output/context.ts';
 
@@ -30,8 +31,11 @@ interface ExecFlags {
 }
 
 /** A new process gets its TTY shortly after it starts; resizing fails until then. */
-const RESIZE_ATTEMPTS = 10;
-const RESIZE_PAUSE_MS = 20;
+const RESIZE_RETRY: RetryPolicy = {
+  attempts: 10,
+  delayMs: (attempt) => 20 * attempt,
+  isRetryable: (error) => error instanceof ApiError,
+};
 
 export function register(parent: Command, context: Context): void {
   parent
@@ -42,12 +46,7 @@ export function register(parent: Command, context: Context): void {
     .passThroughOptions()
     .option('-d, --detach', 'run in the background')
     .option(...DETACH_KEYS)
-    .option(
-      '-e, --env <key=value>',
-      'set an environment variable; KEY alone copies its value from the current environment',
-      collect,
-      [],
-    )
+    .option(...ENV)
     .option('--env-file <file>', 'read environment variables from a file', collect, [])
     .option('-i, --interactive', 'keep stdin open')
     .option('--privileged', 'grant all Linux capabilities')
@@ -99,7 +98,10 @@ async function join(
 ): Promise<void> {
   const body = { Detach: false, Tty: session.tty };
   const connection = await context.api.hijack(`/exec/${id}/start`, { body }).catch(notStarted);
-  const resize = (query: TerminalSize) => withRetries(() => resizeExec(context, id, query));
+  const resize = (query: TerminalSize) =>
+    retry(systemClock, RESIZE_RETRY, () =>
+      context.api.post(`/exec/${id}/resize`, { query: { ...query } }),
+    );
   const stopResizing = session.tty ? followSize(context, resize) : () => {};
   try {
     if ((await runSession(context, connection, session)) === 'detached') {
@@ -111,22 +113,6 @@ async function join(
   }
   const { ExitCode } = await context.api.get<{ ExitCode: number | null }>(`/exec/${id}/json`);
   context.exit.code = ExitCode ?? 0;
-}
-
-function resizeExec(context: Context, id: string, query: TerminalSize): Promise<unknown> {
-  return context.api.post(`/exec/${id}/resize`, { query: { ...query } });
-}
-
-async function withRetries(action: () => Promise<unknown>): Promise<void> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      await action();
-      return;
-    } catch (error) {
-      if (attempt === RESIZE_ATTEMPTS || !(error instanceof ApiError)) throw error;
-      await delay(RESIZE_PAUSE_MS * attempt);
-    }
-  }
 }
 
 /** Exit code 126 or 127 if the command cannot be run, as in a shell. */

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { humanSize } from '../../../common/formats/units.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { collect, parseInteger } from '../../options/parse.ts';
+import { filterOption, parseInteger } from '../../options/parse.ts';
 import type { Context } from '../../output/context.ts';
 import { ago, ellipsis, labelsText, plainTime, shortId } from '../../output/human.ts';
-import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { type ContainerPort, displayPorts } from '../../output/objects/ports.ts';
 
 const COMMAND_LENGTH = 20;
@@ -27,13 +27,11 @@ interface ContainerSummary {
   readonly Mounts?: readonly { readonly Name?: string; readonly Source: string }[];
 }
 
-interface ListFlags {
+interface ListFlags extends ListOptions {
   all?: boolean;
   filter: string[];
-  format?: string;
   last: number;
   latest?: boolean;
-  quiet?: boolean;
   size?: boolean;
   trunc: boolean;
 }
@@ -46,12 +44,7 @@ export function register(parent: Command, context: Context): void {
     .aliases(below ? ['list', 'ps'] : [])
     .description('List containers')
     .option('-a, --all', 'include stopped containers')
-    .option(
-      '-f, --filter <key=value>',
-      'filter by name, status, label, ancestor, network, …',
-      collect,
-      [],
-    )
+    .option(...filterOption('name, status, label, ancestor, network, …'))
     .option(...LIST_FORMAT)
     .option(
       '-n, --last <n>',

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { copyOutput } from '../../container/copy-output.ts';
 import { inspectContainer } from '../../container/inspect.ts';
 import { containerPath } from '../../container/paths.ts';
-import { toTimestamp } from '../../options/parse.ts';
+import { SINCE, toTimestamp, UNTIL } from '../../options/time-range.ts';
 import type { Context } from '../../output/context.ts';
 
 interface LogsFlags {
@@ -21,13 +21,10 @@ export function register(parent: Command, context: Context): void {
     .argument('<container>')
     .option('--details', 'include log driver attributes')
     .option('-f, --follow', 'keep streaming new log output')
-    .option(
-      '--since <time>',
-      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
-    )
+    .option(...SINCE)
     .option('-n, --tail <lines>', 'number of most recent lines to print', 'all')
     .option('-t, --timestamps', 'prefix each line with its timestamp')
-    .option('--until <time>', 'stop at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)')
+    .option(...UNTIL)
     .action((name: string, flags: LogsFlags) => logs(context, name, flags));
 }
 

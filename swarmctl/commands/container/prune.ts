@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { addPrune, reclaimed } from '../../options/prune.ts';
+import { addPrune, reclaimed, titled } from '../../options/prune.ts';
 import type { Context } from '../../output/context.ts';
 
 export function register(container: Command, context: Context): void {
@@ -7,12 +7,9 @@ export function register(container: Command, context: Context): void {
     path: '/containers/prune',
     description: 'Remove all stopped containers',
     warning: () => 'This will remove all stopped containers.',
-    report: (answer: { ContainersDeleted: readonly string[] | null; SpaceReclaimed: number }) => {
-      const ids = answer.ContainersDeleted ?? [];
-      return [
-        ...(ids.length > 0 ? ['Deleted Containers:', ...ids, ''] : []),
-        reclaimed(answer.SpaceReclaimed),
-      ];
-    },
+    report: (answer: { ContainersDeleted: readonly string[] | null; SpaceReclaimed: number }) => [
+      ...titled('Deleted Containers:', answer.ContainersDeleted ?? []),
+      reclaimed(answer.SpaceReclaimed),
+    ],
   });
 }

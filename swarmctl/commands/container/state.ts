@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { ApiError, isNotFound } from '../../client/client.ts';
 import { containerPath } from '../../container/paths.ts';
+import type { WaitAnswer } from '../../container/wait.ts';
 import { aliasFlag } from '../../options/docker-flags.ts';
 import { parseInteger } from '../../options/parse.ts';
 import { type Context, describeError, forEachName, print } from '../../output/context.ts';
@@ -118,10 +119,8 @@ function addWait(parent: Command, context: Context): void {
     .argument('<container...>')
     .action((names: string[]) =>
       forEachName(context, names, async (name) => {
-        const { StatusCode, Error: failure } = await context.api.post<{
-          StatusCode: number;
-          Error?: { Message: string } | null;
-        }>(containerPath(name, 'wait'));
+        const path = containerPath(name, 'wait');
+        const { StatusCode, Error: failure } = await context.api.post<WaitAnswer>(path);
         if (failure?.Message) throw new ApiError(500, failure.Message);
         print(context, String(StatusCode));
       }),

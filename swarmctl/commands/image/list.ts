@@ -2,10 +2,10 @@ import { type Command, Option } from 'commander';
 import { truncatedList } from '../../../common/base/text.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { collect } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
 import { type Context, print } from '../../output/context.ts';
 import { ago, plainTime, shortId } from '../../output/human.ts';
-import { type Column, LIST_FORMAT, printList } from '../../output/list.ts';
+import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { imageTree, type TreeImage } from './tree.ts';
 
 const NONE = '<none>';
@@ -28,13 +28,12 @@ interface ImageRow {
   readonly digest: string;
 }
 
-interface ListFlags {
+interface ListFlags extends ListOptions {
   all?: boolean;
   cluster?: boolean;
   digests?: boolean;
   filter: string[];
-  format?: string;
-  quiet?: boolean;
+
   tree?: boolean;
   trunc: boolean;
 }
@@ -53,12 +52,7 @@ export function register(parent: Command, context: Context): void {
       'list the images of all nodes, with the nodes that store them and the services that use them',
     )
     .option('--digests', 'include digests')
-    .option(
-      '-f, --filter <key=value>',
-      'filter by reference, label, dangling, before or since',
-      collect,
-      [],
-    )
+    .option(...filterOption('reference, label, dangling, before or since'))
     .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs')
     .option('-q, --quiet', 'print IDs only')

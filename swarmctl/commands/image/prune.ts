@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { humanSize } from '../../../common/formats/units.ts';
-import { addPrune, reclaimed } from '../../options/prune.ts';
+import { addPrune, reclaimed, titled } from '../../options/prune.ts';
 import type { Context } from '../../output/context.ts';
 import { describeRemoved, type Removed } from './image.ts';
 
@@ -37,8 +37,4 @@ export function register(image: Command, context: Context): void {
 
 function describeNode({ Error: reason, Name, SpaceReclaimed = 0 }: NodeResult): string {
   return `${Name}: ${reason ? `nothing removed: ${reason}` : humanSize(SpaceReclaimed)}`;
-}
-
-function titled(title: string, lines: readonly string[]): string[] {
-  return lines.length === 0 ? [] : [title, ...lines, ''];
 }

@@ -51,12 +51,9 @@ export function textOf({ network, nodes, troubles }: Diagnosis): string {
     const nowhere = `Network ${network} is not present on any node: an overlay exists only on nodes with attached containers.`;
     return [nowhere, ...lines].join('\n');
   }
-  const replies = present
-    .flatMap(({ ways }) => ways?.ways ?? [])
-    .flatMap((path) => path.replyMs ?? []);
-  const sizes = present
-    .flatMap(({ ways }) => ways?.ways ?? [])
-    .flatMap((path) => path.largest ?? []);
+  const paths = present.flatMap(({ ways }) => ways?.ways ?? []);
+  const replies = paths.flatMap((path) => path.replyMs ?? []);
+  const sizes = paths.flatMap((path) => path.largest ?? []);
   const largest = sizes.length > 0 ? `, path MTU ${range(sizes)} bytes` : '';
   const measured =
     replies.length > 0

@@ -5,8 +5,15 @@ import { overlaps } from '../../../common/net/dual-stack.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { filtersQuery, isNotFound } from '../../client/client.ts';
 import { parsePriority } from '../../options/container-networks.ts';
-import { collect, collectCsv, collectParsed, splitCsv, toMap } from '../../options/parse.ts';
-import { addPrune } from '../../options/prune.ts';
+import {
+  collect,
+  collectCsv,
+  collectParsed,
+  filterOption,
+  splitCsv,
+  toMap,
+} from '../../options/parse.ts';
+import { addPrune, titled } from '../../options/prune.ts';
 import { type Context, forEachName, print } from '../../output/context.ts';
 import { labelsText, naturalCompare, shortId } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
@@ -44,12 +51,7 @@ export function register(program: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List networks')
-    .option(
-      '-f, --filter <key=value>',
-      'filter by driver, id, label, name, scope, type or dangling',
-      collect,
-      [],
-    )
+    .option(...filterOption('driver, id, label, name, scope, type or dangling'))
     .option(...LIST_FORMAT)
     .option('--no-trunc', 'do not truncate IDs')
     .option('-q, --quiet', 'print IDs only')
@@ -66,8 +68,8 @@ export function register(program: Command, context: Context): void {
     .description('Remove networks')
     .argument('<network...>')
     .option('-f, --force', 'do not fail if the network does not exist')
-    .action((names: string[], flags: RemoveFlags) =>
-      forEachName(context, names, (name) => removeNetwork(context, name, flags)),
+    .action((names: string[], { force = false }) =>
+      forEachName(context, names, (name) => removeNetwork(context, name, force)),
     );
   addConnect(network, context);
   addPrune(network, context, {
@@ -75,9 +77,7 @@ export function register(program: Command, context: Context): void {
     description: 'Remove unused networks',
     warning: () => 'This will remove all custom networks not used by at least one container.',
     report: ({ NetworksDeleted }: { NetworksDeleted: readonly string[] | null }) =>
-      NetworksDeleted && NetworksDeleted.length > 0
-        ? ['Deleted Networks:', ...NetworksDeleted, '']
-        : [],
+      titled('Deleted Networks:', NetworksDeleted ?? []),
   });
   network
     .command('disconnect')
@@ -271,16 +271,12 @@ async function list(
   printList(context, networks, columns, flags, id);
 }
 
-interface RemoveFlags {
-  readonly force?: boolean;
-}
-
-async function removeNetwork(context: Context, name: string, flags: RemoveFlags): Promise<void> {
+async function removeNetwork(context: Context, name: string, force: boolean): Promise<void> {
   try {
     await context.api.delete(`/networks/${encodeURIComponent(name)}`);
     print(context, name);
   } catch (error) {
-    if (!(flags.force && isNotFound(error))) throw error;
+    if (!(force && isNotFound(error))) throw error;
   }
 }
 

@@ -5,7 +5,7 @@ import { wildcardOf } from '../../../common/edge/routes/route.ts';
 import { selectRoutes } from '../../../common/edge/routes/select.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError, filtersQuery } from '../../client/client.ts';
-import { collect } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
 import type { Context } from '../../output/context.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
@@ -40,7 +40,7 @@ export function register(parent: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List routes and their state')
-    .option('-f, --filter <key=value>', 'filter by host, service, stack, state or tls', collect, [])
+    .option(...filterOption('host, service, stack, state or tls'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print names only')
     .action(async (flags: ListOptions & { filter: string[] }) => {

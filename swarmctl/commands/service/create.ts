@@ -7,9 +7,9 @@ import type {
 } from '../../../common/api/docker/objects.ts';
 import { hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { CliError } from '../../base/cli-error.ts';
-import { parseUlimit } from '../../options/container-values.ts';
-import { environment } from '../../options/environment.ts';
-import { parseMount } from '../../options/mount.ts';
+import { ULIMIT } from '../../options/container-values.ts';
+import { ENV, environment } from '../../options/environment.ts';
+import { MOUNT } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { parsePublish } from '../../options/publish.ts';
 import { type Context, print } from '../../output/context.ts';
@@ -34,7 +34,7 @@ import {
 import { addOptionFlags, applyOptionFlags } from '../../service/spec/option-flags.ts';
 import { applyPolicyFlags } from '../../service/spec/policy-flags.ts';
 import { applyCommonFlags } from '../../service/spec/spec.ts';
-import { hostLine, parsePreference } from '../../service/spec/values.ts';
+import { hostLine, type Preference, parsePreference } from '../../service/spec/values.ts';
 import { requireSpecSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { printWarnings, type Warned } from '../../service/warnings.ts';
@@ -58,7 +58,7 @@ interface CreateFlags extends CommonFlags {
   mount: Record<string, unknown>[];
   name?: string;
   network: NetworkFlag[];
-  placementPref: { Spread: { SpreadDescriptor: string } }[];
+  placementPref: Preference[];
   publish: EndpointPort[];
   route: string[];
   secret: FileFlag[];
@@ -93,12 +93,7 @@ export function register(service: Command, context: Context): void {
     .option('--dns <ip>', 'add a DNS server', collect, [])
     .option('--dns-option <option>', 'add a resolv.conf option', collect, [])
     .option('--dns-search <domain>', 'add a DNS search domain', collect, [])
-    .option(
-      '-e, --env <key=value>',
-      'set an environment variable; KEY alone copies its value from the current environment',
-      collect,
-      [],
-    )
+    .option(...ENV)
     .option('--env-file <file>', 'read environment variables from a file', collect, [])
     .option(
       '--generic-resource <kind=count>',
@@ -110,12 +105,7 @@ export function register(service: Command, context: Context): void {
     .option('--host <host:ip>', 'add an /etc/hosts entry', collect, [])
     .option('-l, --label <key=value>', 'set a label on the service', collect, [])
     .addOption(new Option('--mode <mode>', 'service mode').choices(MODES).default('replicated'))
-    .option(
-      '--mount <mount>',
-      'add a mount: type=…,source=…,target=…',
-      collectParsed(parseMount),
-      [],
-    )
+    .option(...MOUNT)
     .option('--name <name>', 'service name')
     .option(
       '--network <network>',
@@ -148,12 +138,7 @@ export function register(service: Command, context: Context): void {
       [],
     )
     .option('--sysctl <key=value>', 'set a kernel parameter (sysctl)', collect, [])
-    .option(
-      '--ulimit <name=soft[:hard]>',
-      'set a resource limit, e.g. nofile=1024:2048',
-      collectParsed(parseUlimit),
-      [],
-    );
+    .option(...ULIMIT);
   addUpdateFlags(addOptionFlags(addCommonFlags(command), 'create')).action(
     async (image: string, args: string[], flags: CreateFlags) =>
       create(context, image, args, flags),

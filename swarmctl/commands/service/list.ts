@@ -4,15 +4,14 @@ import { isCanaryActive } from '../../../common/api/workloads/service-policies.t
 import { consecutiveRanges } from '../../../common/base/ranges.ts';
 import { hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { collect } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
 import type { Context } from '../../output/context.ts';
 import { naturalCompare, shortId } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { allowListText, bindTargetsText } from '../../output/objects/ports.ts';
 import { hasRoutes, routesOf } from '../../output/objects/routes.ts';
 import { printTasks, type TaskListFlags } from '../../output/objects/task-list.ts';
-import { printSleeping } from '../../service/sleeping.ts';
-import { printServiceWarnings } from '../../service/warnings.ts';
+import { printServiceWarnings, printSleeping } from '../../service/warnings.ts';
 
 const COLUMNS: readonly Column<ServiceObject>[] = [
   { key: 'ID', header: 'ID', value: ({ ID }) => shortId(ID) },
@@ -36,14 +35,14 @@ export function register(service: Command, context: Context): void {
 
 export function addServiceListOptions(command: Command): Command {
   return command
-    .option('-f, --filter <key=value>', 'filter by id, label, mode or name', collect, [])
+    .option(...filterOption('id, label, mode or name'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print IDs only');
 }
 
 export function addTaskListOptions(command: Command): Command {
   return command
-    .option('-f, --filter <key=value>', 'filter by id, name, node or desired-state', collect, [])
+    .option(...filterOption('id, name, node or desired-state'))
     .option(...LIST_FORMAT)
     .option('--no-resolve', 'print IDs instead of names')
     .option('--no-trunc', 'do not truncate IDs and errors')

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { LogsFlags } from '../../monitor/logs/print-logs.ts';
 import { serviceLogs } from '../../monitor/logs/service-logs.ts';
+import { SINCE, UNTIL } from '../../options/time-range.ts';
 import type { Context } from '../../output/context.ts';
 
 /** `service logs`: of all tasks of a service, or of one task. */
@@ -23,18 +24,12 @@ export function addLogsOptions(command: Command): Command {
     .option('--no-task-ids', 'omit task IDs from line prefixes')
     .option('--no-trunc', 'do not truncate IDs')
     .option('--raw', 'print log lines without prefixes')
-    .option(
-      '--since <time>',
-      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
-    )
+    .option(...SINCE)
     .option(
       '-n, --tail <lines>',
       'number of most recent lines to print per task; the removed tasks on a node count as one',
       'all',
     )
     .option('-t, --timestamps', 'prefix each line with its timestamp')
-    .option(
-      '--until <time>',
-      'stop at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
-    );
+    .option(...UNTIL);
 }

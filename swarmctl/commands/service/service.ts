@@ -3,32 +3,31 @@ import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { isCanaryActive } from '../../../common/api/workloads/service-policies.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { type Context, forEachName, print } from '../../output/context.ts';
-import { inspectAll } from '../../output/inspect.ts';
+import { addInspect } from '../../output/inspect.ts';
 import { printService } from '../../output/objects/service-pretty.ts';
+import { removeEach } from '../../output/remove.ts';
 import { waitUntilConverged, waitUntilScaled } from '../../service/progress/progress.ts';
 import { waitForServiceRoutes } from '../../service/routes.ts';
 import { refuseManualScale } from '../../service/spec/policy-flags.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 
 export function register(service: Command, context: Context): void {
-  service
-    .command('inspect')
-    .description('Show details of services')
-    .argument('<service...>')
-    .option('-f, --format <template>', 'output format: a Go template or "json"')
-    .option('--pretty', 'print a human-readable summary')
-    .action((names: string[], flags) => inspect(context, names, flags));
+  const fetch = (name: string) =>
+    context.api.get<ServiceObject>(pathOf(name), { insertDefaults: true });
+  addInspect(service, context, {
+    kind: 'service',
+    fetch,
+    missing: (name) => `Error: no such service: ${name}`,
+    async pretty(names) {
+      for (const name of names) await printService(context, await fetch(name));
+    },
+  });
   service
     .command('rm')
     .alias('remove')
     .description('Remove services')
     .argument('<service...>')
-    .action((names: string[]) =>
-      forEachName(context, names, async (name) => {
-        await context.api.delete(`/services/${encodeURIComponent(name)}`);
-        print(context, name);
-      }),
-    );
+    .action((names: string[]) => removeEach(context, names, pathOf));
   service
     .command('scale')
     .description('Set the number of replicas of services')
@@ -37,33 +36,11 @@ export function register(service: Command, context: Context): void {
     .action((pairs: string[], flags) => scale(context, pairs, flags));
 }
 
-async function inspect(
-  context: Context,
-  names: readonly string[],
-  flags: { format?: string; pretty?: boolean },
-): Promise<void> {
-  const fetch = (name: string) =>
-    context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`, {
-      insertDefaults: true,
-    });
-  if (flags.pretty) {
-    for (const name of names) await printService(context, await fetch(name));
-    return;
-  }
-  await inspectAll(
-    context,
-    names,
-    flags.format,
-    fetch,
-    (name) => `Error: no such service: ${name}`,
-  );
-}
-
 async function scale(context: Context, pairs: readonly string[], flags: { detach?: boolean }) {
   const scaled = new Map<string, ServiceObject>();
   await forEachName(context, pairs, async (pair) => {
     const [name, count] = parseScale(pair);
-    const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
+    const service = await context.api.get<ServiceObject>(pathOf(name));
     const mode = service.Spec.Mode;
     if (mode?.Global || mode?.GlobalJob) {
       throw new CliError(`${name}: scale can only be used with replicated or replicated-job mode`);
@@ -89,4 +66,8 @@ function parseScale(pair: string): [string, number] {
   const match = /^([^=]+)=(\d+)$/.exec(pair);
   if (match) return [match[1] as string, Number(match[2])];
   throw new CliError(`invalid scale specifier '${pair}': use SERVICE=REPLICAS, e.g. web=3`);
+}
+
+function pathOf(name: string): string {
+  return `/services/${encodeURIComponent(name)}`;
 }

@@ -59,12 +59,10 @@ import { missingRemovals } from '../../service/spec/missing-removals.ts';
 import { addOptionFlags, applyOptionFlags } from '../../service/spec/option-flags.ts';
 import { applyPolicyFlags, refuseManualScale } from '../../service/spec/policy-flags.ts';
 import { applyCommonFlags } from '../../service/spec/spec.ts';
-import { hostLine, parsePreference } from '../../service/spec/values.ts';
+import { hostLine, type Preference, parsePreference } from '../../service/spec/values.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { printWarnings } from '../../service/warnings.ts';
-
-type Preference = { Spread: { SpreadDescriptor: string } };
 
 interface UpdateFlags extends CommonFlags {
   args?: string;

@@ -112,16 +112,10 @@ async function deploy(
   if (given && !stack)
     await checkNewStackName(context, given, Object.keys(loaded.project.services), flags);
   const send = async (prepared: PreparedStack, options = applyOptions(flags)) => {
-    if (prepared.Spec.Services.some(({ Spec }) => hasRoutes(Spec)))
-      await requireRouteSupport(context);
-    await requirePolicySupport(
-      context,
-      prepared.Spec.Services.map(({ Spec }) => Spec),
-    );
-    await requireSpecSupport(
-      context,
-      prepared.Spec.Services.map(({ Spec }) => Spec),
-    );
+    const specs = prepared.Spec.Services.map(({ Spec }) => Spec);
+    if (specs.some(hasRoutes)) await requireRouteSupport(context);
+    await requirePolicySupport(context, specs);
+    await requireSpecSupport(context, specs);
     await requireSidecarSupport(context, prepared.Spec);
     const body: StackDeployRequest = {
       ...prepared,

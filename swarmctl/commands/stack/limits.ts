@@ -8,8 +8,9 @@ import {
 import { binarySize } from '../../../common/formats/units.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { collect, parseBytes, parseCount, parseCpus } from '../../options/parse.ts';
-import { type Context, forEachName, print } from '../../output/context.ts';
+import { type Context, print } from '../../output/context.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
+import { removeEach } from '../../output/remove.ts';
 import { printWarnings } from '../../service/warnings.ts';
 
 type Amount = number | typeof UNLIMITED;
@@ -93,12 +94,7 @@ export function register(stack: Command, context: Context): void {
     .alias('remove')
     .description('Remove all limits of stacks')
     .argument('<stack...>')
-    .action((names: string[]) =>
-      forEachName(context, names, async (name) => {
-        await context.api.delete(pathOf(name));
-        print(context, name);
-      }),
-    );
+    .action((names: string[]) => removeEach(context, names, pathOf));
 }
 
 async function set(context: Context, name: string, flags: SetFlags): Promise<void> {

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { StackObject } from '../../../common/api/stacks/stack.ts';
 import { splitPair } from '../../../common/base/text.ts';
 import { CliError } from '../../base/cli-error.ts';
-import { collect } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
 import type { Context } from '../../output/context.ts';
 import { ago, naturalCompare } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
@@ -37,7 +37,7 @@ export function register(stack: Command, context: Context): void {
     .command('ls')
     .alias('list')
     .description('List stacks')
-    .option('-f, --filter <key=value>', 'filter by name or state', collect, [])
+    .option(...filterOption('name or state'))
     .option(...LIST_FORMAT)
     .option('-q, --quiet', 'print names only')
     .action((flags) => list(context, flags));

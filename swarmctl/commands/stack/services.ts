@@ -7,8 +7,7 @@ import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
 import { type Context, print } from '../../output/context.ts';
 import type { ListOptions } from '../../output/list.ts';
 import { printTasks, type TaskListFlags } from '../../output/objects/task-list.ts';
-import { printSleeping } from '../../service/sleeping.ts';
-import { printServiceWarnings } from '../../service/warnings.ts';
+import { printServiceWarnings, printSleeping } from '../../service/warnings.ts';
 import { stackFilter, stackPath, stackServices } from '../../stack/api.ts';
 import { allMembers, requireMember } from '../../stack/members.ts';
 import {

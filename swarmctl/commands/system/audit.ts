@@ -7,7 +7,8 @@ import {
 import { AUDIT_LIMITS } from '../../../common/limits/audit.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { collect, toTimestamp } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
+import { SINCE, toTimestamp, UNTIL } from '../../options/time-range.ts';
 import { type Context, isConnectionLost, print } from '../../output/context.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { type Column, printList } from '../../output/list.ts';
@@ -38,19 +39,18 @@ const COLUMNS: readonly Column<AuditRecord>[] = [
 ];
 
 export function register(parent: Command, context: Context): void {
-  const time = 'a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)';
   parent
     .command('audit')
     .description('Show who changed what: on a manager, in the whole swarm')
-    .option('-f, --filter <key=value>', `filter by ${AUDIT_FILTERS.join(', ')}`, collect, [])
+    .option(...filterOption(AUDIT_FILTERS.join(', ')))
     .option('--follow', 'keep printing new records')
     .option('--format <template>', 'output format: a Go template or "json"')
-    .option('--since <time>', `start at ${time}`)
+    .option(...SINCE)
     .option(
       '-n, --tail <records>',
       `number of newest records to show (default: 100, or ${AUDIT_LIMITS.records.max} with --since)`,
     )
-    .option('--until <time>', `stop at ${time}`)
+    .option(...UNTIL)
     .action((flags: AuditFlags) => audit(context, flags));
 }
 

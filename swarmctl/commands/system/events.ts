@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 import { STREAM_ERROR_TRAILER } from '../../../common/api/stream-error.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { collect, toTimestamp } from '../../options/parse.ts';
+import { filterOption } from '../../options/parse.ts';
+import { SINCE, toTimestamp, UNTIL } from '../../options/time-range.ts';
 import { type Context, print } from '../../output/context.ts';
 import { jsonLines } from '../../output/json-lines.ts';
 import { linePrinter } from '../../output/list.ts';
@@ -26,18 +27,10 @@ export function register(parent: Command, context: Context): void {
   parent
     .command('events')
     .description('Stream events of this node and, on a manager, of the swarm')
-    .option(
-      '-f, --filter <key=value>',
-      'filter by type, event, container, service, node, …',
-      collect,
-      [],
-    )
+    .option(...filterOption('type, event, container, service, node, …'))
     .option('--format <template>', 'output format: a Go template or "json"')
-    .option(
-      '--since <time>',
-      'start at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)',
-    )
-    .option('--until <time>', 'stop at a timestamp (2024-01-02T13:23:37Z) or a relative time (42m)')
+    .option(...SINCE)
+    .option(...UNTIL)
     .action((flags: EventFlags) => events(context, flags));
 }
 

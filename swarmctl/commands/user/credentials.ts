@@ -9,9 +9,10 @@ import {
   issueContext,
   planContext,
 } from '../../cluster/user/issue-context.ts';
-import { type Context, forEachName, print } from '../../output/context.ts';
+import { type Context, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
+import { removeEach } from '../../output/remove.ts';
 
 interface IssueFlags {
   readonly description?: string;
@@ -82,9 +83,6 @@ function addListAndRevoke(parent: Command, context: Context, kind: UserCredentia
     .argument('<user>')
     .argument('<id...>')
     .action((name: string, ids: string[]) =>
-      forEachName(context, ids, async (id) => {
-        await context.api.delete(`${userPath(name)}/credentials/${encodeURIComponent(id)}`);
-        print(context, id);
-      }),
+      removeEach(context, ids, (id) => `${userPath(name)}/credentials/${encodeURIComponent(id)}`),
     );
 }

@@ -11,10 +11,11 @@ import {
   planContext,
 } from '../../cluster/user/issue-context.ts';
 import { collect } from '../../options/parse.ts';
-import { type Context, forEachName, print } from '../../output/context.ts';
+import { type Context, print } from '../../output/context.ts';
 import { naturalCompare } from '../../output/human.ts';
 import { addInspect } from '../../output/inspect.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
+import { removeEach } from '../../output/remove.ts';
 
 interface SpecFlags {
   readonly role?: Role;
@@ -90,12 +91,7 @@ export function register(user: Command, context: Context): void {
     .alias('remove')
     .description('Remove users, and end their open streams')
     .argument('<user...>')
-    .action((names: string[]) =>
-      forEachName(context, names, async (name) => {
-        await context.api.delete(userPath(name));
-        print(context, name);
-      }),
-    );
+    .action((names: string[]) => removeEach(context, names, userPath));
 }
 
 function roleOption(): Option {

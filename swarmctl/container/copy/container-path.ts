@@ -9,8 +9,6 @@ const GO_DIR = 2 ** 31;
 const GO_SYMLINK = 2 ** 27;
 
 export interface PathStat {
-  readonly name: string;
-  readonly size: number;
   readonly mode: number;
   readonly linkTarget: string;
 }

@@ -1,12 +1,13 @@
 import type { Stats } from 'node:fs';
 import { lstat, stat } from 'node:fs/promises';
 import { basename, posix, resolve } from 'node:path';
+import type { Readable } from 'node:stream';
 import { CliError } from '../../base/cli-error.ts';
 import { packTree } from '../../base/pack-tree.ts';
 import type { Context } from '../../output/context.ts';
 import { containerPath } from '../paths.ts';
 import { meansContent, meansDirectory } from './address.ts';
-import { followLink, isDirectory } from './container-path.ts';
+import { followLink, isDirectory, type PathStat } from './container-path.ts';
 import type { CopyOptions } from './copy-out.ts';
 
 /** From this machine, or a tar from standard input, to a container. */
@@ -17,23 +18,23 @@ export async function copyIn(
   options: CopyOptions,
 ): Promise<void> {
   const { path, stat: existing } = await followLink(context, to.container, absolute(to.path));
-  const put = (directory: string, body: NodeJS.ReadableStream) =>
-    upload(context, to.container, directory, body, options);
+  const put = async (directory: string, body: Readable): Promise<void> => {
+    const copyUIDGID = options.archive || options.asUser ? 'true' : undefined;
+    const query = { path: directory, noOverwriteDirNonDir: true, copyUIDGID };
+    const url = containerPath(to.container, 'archive');
+    (await context.api.upload('PUT', url, body, query)).resume();
+  };
   if (from === '-') {
     if (existing && isDirectory(existing)) return put(path, context.input);
     throw new CliError(`destination "${to.container}:${to.path}" must be a directory`);
   }
-  const source = await statLocal(from, options.followLink);
-  const destination = resolveDestination(
-    source,
-    from,
-    { path, exists: existing !== undefined, given: to.path },
-    () => Boolean(existing && isDirectory(existing)),
-  );
+  const follows = options.followLink || meansDirectory(from);
+  const source = await statLocal(from, follows);
+  const destination = resolveDestination(source, from, { path, existing, given: to.path });
   const tree = packTree(from, {
     name: destination.name,
-    followLink: options.followLink || meansDirectory(from),
-    keepOwner: options.archive,
+    followLink: follows,
+    keepOwner: options.archive ?? false,
   });
   await put(destination.directory, tree);
 }
@@ -47,13 +48,12 @@ interface Destination {
 function resolveDestination(
   source: Stats,
   from: string,
-  to: { readonly path: string; readonly exists: boolean; readonly given: string },
-  isDirectoryThere: () => boolean,
+  to: { readonly path: string; readonly existing: PathStat | undefined; readonly given: string },
 ): Destination {
-  if (isDirectoryThere()) {
+  if (to.existing && isDirectory(to.existing)) {
     return { directory: to.path, name: meansContent(from) ? '.' : basename(resolve(from)) };
   }
-  if (to.exists && source.isDirectory()) {
+  if (to.existing && source.isDirectory()) {
     throw new CliError(`cannot copy a directory over the file ${to.given}`);
   }
   if (!source.isDirectory() && meansDirectory(to.given)) {
@@ -63,32 +63,12 @@ function resolveDestination(
 }
 
 async function statLocal(path: string, follow: boolean): Promise<Stats> {
-  const stats = follow || meansDirectory(path) ? stat(path) : lstat(path);
+  const stats = follow ? stat(path) : lstat(path);
   return stats.catch((error: NodeJS.ErrnoException) => {
     throw new CliError(
       error.code === 'ENOENT' ? `${path}: no such file or directory` : error.message,
     );
   });
-}
-
-async function upload(
-  context: Context,
-  container: string,
-  directory: string,
-  body: NodeJS.ReadableStream,
-  options: CopyOptions,
-): Promise<void> {
-  const answer = await context.api.upload(
-    'PUT',
-    containerPath(container, 'archive'),
-    body as Parameters<typeof context.api.upload>[2],
-    {
-      path: directory,
-      noOverwriteDirNonDir: true,
-      copyUIDGID: options.archive || options.asUser ? 'true' : undefined,
-    },
-  );
-  answer.resume();
 }
 
 /** Paths in containers start at the root. */

@@ -12,8 +12,8 @@ import { followLink, isDirectory, type PathStat, statOf } from './container-path
 import { unpackTree } from './unpack-tree.ts';
 
 export interface CopyOptions {
-  readonly archive: boolean;
-  readonly followLink: boolean;
+  readonly archive?: boolean;
+  readonly followLink?: boolean;
   /** Files that are copied in get the container's user, if it has one. */
   readonly asUser?: boolean | undefined;
 }
@@ -45,7 +45,7 @@ export async function copyOut(
       throw error;
     },
   );
-  return unpackTree(answer, target, { keepOwner: options.archive, within });
+  return unpackTree(answer, target, { keepOwner: options.archive ?? false, within });
 }
 
 /** Where the thing itself goes: into a directory that exists, else under the name that is given. */

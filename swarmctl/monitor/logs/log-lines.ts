@@ -126,13 +126,9 @@ export class TaskPrefixes {
 
   /** Undefined for what does not exist any more. */
   #find<T>(path: string): Promise<T | undefined> {
-    const known = this.#objects.get(path) ?? this.#get(path);
+    const known = this.#objects.get(path) ?? this.#context.api.get(path).catch(ignoreNotFound);
     this.#objects.set(path, known);
     return known as Promise<T | undefined>;
-  }
-
-  async #get(path: string): Promise<unknown> {
-    return this.#context.api.get(path).catch(ignoreNotFound);
   }
 }
 

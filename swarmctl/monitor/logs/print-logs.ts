@@ -5,7 +5,7 @@ import {
 } from '../../../common/docker/logs/annotations.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { copyOutput, frames, write } from '../../container/copy-output.ts';
-import { toTimestamp } from '../../options/parse.ts';
+import { toTimestamp } from '../../options/time-range.ts';
 import type { Context } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { formatLine, type LineFlags, parseLine, TaskPrefixes } from './log-lines.ts';

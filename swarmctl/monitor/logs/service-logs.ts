@@ -2,7 +2,7 @@ import type { ServiceObject, TaskObject } from '../../../common/api/docker/objec
 import { CliError } from '../../base/cli-error.ts';
 import { ignoreNotFound, isNotFound } from '../../client/client.ts';
 import type { Context } from '../../output/context.ts';
-import { printSleeping } from '../../service/sleeping.ts';
+import { printSleeping } from '../../service/warnings.ts';
 import { type LogsFlags, printLogs, requestLogs } from './print-logs.ts';
 
 /** A daemon that knows removed tasks also frames a TTY's output. */

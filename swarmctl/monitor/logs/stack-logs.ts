@@ -5,7 +5,7 @@ import { CliError } from '../../base/cli-error.ts';
 import { ApiError, ignoreNotFound } from '../../client/client.ts';
 import { type Context, forEachName } from '../../output/context.ts';
 import { naturalCompare } from '../../output/human.ts';
-import { printSleeping } from '../../service/sleeping.ts';
+import { printSleeping } from '../../service/warnings.ts';
 import { findStack, stackPath, stackServices } from '../../stack/api.ts';
 import { findMember, unknownMemberText } from '../../stack/members.ts';
 import {

@@ -42,7 +42,7 @@ export async function printTasks(
   containersOf?: ContainerFilter,
 ) {
   const tasks = await context.api.get<TaskObject[]>('/tasks', filtersQuery(filters));
-  const names = flags.resolve ? await nameLookup(context, tasks) : unresolved();
+  const names = await nameLookup(context, flags.resolve ? tasks : []);
   const sorted = tasks
     .map((task) => ({
       task,
@@ -123,10 +123,7 @@ interface Names {
   readonly node: (id: string) => string;
 }
 
-function unresolved(): Names {
-  return { service: (id) => id, node: (id) => id };
-}
-
+/** An ID that none of `tasks` has stands for itself. */
 async function nameLookup(context: Context, tasks: readonly TaskObject[]): Promise<Names> {
   const services = new Map<string, string>();
   const nodes = new Map<string, string>();

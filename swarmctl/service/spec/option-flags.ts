@@ -1,4 +1,5 @@
 // The flags of `service create` and `service update` that come from the table of service options.
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type {
   ContainerSpec,
@@ -18,8 +19,8 @@ import {
   type ServiceOptionName,
 } from '../../../common/workloads/options/table.ts';
 import { oneOf } from '../../../common/workloads/options/values.ts';
-import { securityOption } from '../../options/container-values.ts';
-import { collect, collectParsed, parseBytes, parseInteger } from '../../options/parse.ts';
+import { parseSwap, securityOption } from '../../options/container-values.ts';
+import { collect, collectParsed, parseInteger } from '../../options/parse.ts';
 import { withoutSecurityOption, withSecurityOption } from './security.ts';
 
 type Flags = Readonly<Record<string, unknown>>;
@@ -52,7 +53,7 @@ export function addOptionFlags(command: Command, verb: 'create' | 'update'): Com
     .option(
       '--memory-swap <bytes>',
       'swap per task, in addition to --limit-memory; -1 for no limit',
-      (text: string) => (text === '-1' ? -1 : parseBytes(text)),
+      parseSwap,
     )
     .option('--memory-swappiness <n>', 'swappiness, 0 to 100 (cgroup v1 only)', parseInteger);
   if (verb === 'create') return command;

@@ -1,7 +1,9 @@
 import { InvalidArgumentError } from 'commander';
 import { CliError } from '../../base/cli-error.ts';
 
-export function parsePreference(text: string): { Spread: { SpreadDescriptor: string } } {
+export type Preference = { Spread: { SpreadDescriptor: string } };
+
+export function parsePreference(text: string): Preference {
   const match = /^spread=(.+)$/.exec(text);
   if (!match) throw new InvalidArgumentError(`"${text}": use spread=node.labels.NAME.`);
   return { Spread: { SpreadDescriptor: match[1] as string } };

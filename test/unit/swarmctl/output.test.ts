@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { toTimestamp } from '../../../swarmctl/options/parse.ts';
+import { toTimestamp } from '../../../swarmctl/options/time-range.ts';
 import { naturalCompare } from '../../../swarmctl/output/human.ts';
 import {
   cpuPercent,
