@@ -15,6 +15,8 @@ interface Search {
   /** The current context may be unusable. */
   readonly isOptional?: boolean;
   readonly remedy: string;
+  /** The error if no machine is known, where `remedy` would mislead. */
+  readonly withoutMachines?: string;
 }
 
 export const isActiveManager = ({ info }: Facts): boolean => Boolean(info?.Swarm.ControlAvailable);
@@ -32,9 +34,10 @@ export function sshMachine(host = ''): SshDestination[] {
 export async function findManager(
   context: Context,
   surveyor: Surveyor,
-  { hosts = [], isOptional = false, remedy }: Search,
+  { hosts = [], isOptional = false, remedy, withoutMachines }: Search,
 ): Promise<Facts> {
   const { clusterId, candidates } = await entryPoints(context, isOptional);
+  if (withoutMachines && candidates.length === 0) throw new CliError(withoutMachines);
   for (const destination of [...candidates, ...(clusterId ? hosts : [])]) {
     await surveyor.inspectQuietly([destination], error);
     const facts = surveyor.inspected.find(({ name }) => name === machineName(destination));

@@ -25,6 +25,9 @@ export interface ClusterSurvey extends Inspection {
   readonly named: readonly (Host | Facts)[];
 }
 
+const NO_SSH = `this command works over SSH, and no SSH destination of this cluster is known
+Name a manager with \`swarmctl -H ssh://USER@MANAGER\`. Without SSH, use \`swarmctl node drain\` and \`swarmctl node rm\`.`;
+
 /** Reads the current context's cluster over SSH. Without words, it selects all nodes. */
 export async function surveyCluster(
   context: Context,
@@ -34,7 +37,7 @@ export async function surveyCluster(
   withHint(() => checkLimit(PROVISION_LIMITS.machines, 'hosts', words.length));
   print(context, 'Checking the cluster...');
   const remedy = 'Bring a manager back, or name one with `swarmctl -H ssh://USER@MANAGER`.';
-  const manager = await findManager(context, surveyor, { remedy });
+  const manager = await findManager(context, surveyor, { remedy, withoutMachines: NO_SSH });
   const api = apiOf(surveyor.machineOf(manager.name));
   const { info, nodes } = await readCluster(api);
   const inventory = await readInventory(context, info.ID);
