@@ -90,6 +90,7 @@ for (const isByIpv6 of [false, true])
         const watches = [a, b].map(({ driver }) =>
           driver.tracer.watch(['', clientNetns, taskNetns], 2_000),
         );
+        await Promise.all([a, b].map(({ driver }) => driver.tracer.watching()));
         await eventually(() =>
           assert.ok(b.kernel.nftTables(taskNetns).includes('inet swarm_trace')),
         );
