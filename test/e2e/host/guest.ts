@@ -19,7 +19,7 @@ import { systemClock } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import type { Architecture } from '../../../swarmctl/cluster/release/manifest.ts';
 import { eventually } from '../../support/eventually.ts';
-import { EMULATION, QEMU } from '../../support/guest/boot.ts';
+import { emulation, QEMU } from '../../support/guest/boot.ts';
 
 const BUILD = 'test/e2e/host/build-image.sh';
 const CACHE = '/var/tmp/swarm-host';
@@ -28,10 +28,10 @@ const TIMEOUT_MS = 1_000_000;
 export const GATEWAY = '172.30.2.2';
 
 const MACHINES: Readonly<Record<Architecture, { qemu: readonly string[]; console: string }>> = {
-  amd64: { qemu: [QEMU, ...EMULATION], console: 'ttyS0' },
+  amd64: { qemu: [QEMU, ...emulation('single')], console: 'ttyS0' },
   // The CPU of Graviton 2 and Ampere Altra. It has no pointer authentication, which is slow to emulate.
   arm64: {
-    qemu: ['qemu-system-aarch64', '-machine', 'virt', ...EMULATION, '-cpu', 'neoverse-n1'],
+    qemu: ['qemu-system-aarch64', '-machine', 'virt', ...emulation('multi'), '-cpu', 'neoverse-n1'],
     console: 'ttyAMA0',
   },
 };
@@ -107,7 +107,7 @@ export class Guest {
         ...['-kernel', join(base, 'vmlinuz'), '-initrd', join(base, 'initrd.img')],
         ...[
           '-append',
-          `root=/dev/vda rw console=${machine.console} net.ifnames=0 mitigations=off systemd.default_timeout_start_sec=600 systemd.default_device_timeout_sec=600`,
+          `root=/dev/vda rw console=${machine.console} net.ifnames=0 mitigations=off panic=-1 systemd.default_timeout_start_sec=600 systemd.default_device_timeout_sec=600`,
         ],
         ...['-drive', `file=${this.#dir}/disk.img,format=raw,if=virtio,cache=unsafe`],
         ...['-drive', `file=${this.#dir}/files.img,format=raw,if=virtio,readonly=on`],

@@ -5,14 +5,13 @@ export const QEMU = 'qemu-system-x86_64';
 const EXIT = /^guest: exit (\d+)/m;
 /** Translated code: what does not fit is translated again. */
 const CODE_MB = 1024;
-export const EMULATION = [
-  '-accel',
-  `tcg,thread=multi,tb-size=${CODE_MB}`,
-  '-cpu',
-  'max',
-  '-smp',
-  '2',
-];
+/**
+ * With a thread for each CPU, QEMU 7.2 can crash a kernel that patches its own code ("Oops: int3"), as
+ * the first CPU limit of a cgroup makes it do. A guest that runs for long therefore takes `single`.
+ */
+export function emulation(thread: 'multi' | 'single'): string[] {
+  return ['-accel', `tcg,thread=${thread},tb-size=${CODE_MB}`, '-cpu', 'max', '-smp', '2'];
+}
 
 export interface Boot {
   readonly kernel: string;
@@ -53,7 +52,7 @@ function run({ devices = [], onOutput, timeoutMs, ...options }: Boot): Promise<s
     ...variables,
   ];
   const child = spawn(QEMU, [
-    ...EMULATION,
+    ...emulation('multi'),
     ...['-m', String(memoryMb), '-kernel', kernel, '-initrd', archive],
     ...['-append', parameters.join(' '), '-nodefaults', '-nographic', '-serial', 'stdio'],
     ...['-no-reboot', ...devices],
