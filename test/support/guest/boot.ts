@@ -47,6 +47,8 @@ function run({ devices = [], onOutput, timeoutMs, ...options }: Boot): Promise<s
     'console=ttyS0',
     'quiet',
     'panic=-1',
+    // The self-tests of ciphers can hang an emulated boot.
+    'cryptomgr.notests',
     'mitigations=off',
     'no_timer_check',
     ...variables,
