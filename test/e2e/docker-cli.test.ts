@@ -237,6 +237,6 @@ test('a bridge of the swarm is one on each node', { skip }, async () => {
   await docker('manager', 'service', 'rm', 'pair');
   await converges(() => docker('manager', 'network', 'rm', 'here'));
   await converges(async () => {
-    assert.doesNotMatch(await docker('worker-1', 'network', 'ls'), /here/);
+    assert.doesNotMatch(await docker('worker-1', 'network', 'ls'), /\bhere\b/);
   });
 });

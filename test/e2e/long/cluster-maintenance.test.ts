@@ -154,7 +154,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
 
     assert.equal(await nodeStates(), 'vm2:Ready:Active\nvm3:Ready:Active');
     assert.equal(dbLog(await dbHost()), `${dbLog(vm1)}start\n`);
-    assert.doesNotMatch(await ctl('context inspect prod'), /vm1/);
+    assert.doesNotMatch(await ctl('context inspect prod'), /\bvm1\b/);
     assert.equal(lines(await laptop.run(programPath('docker'), 'node', 'ls', '-q')).length, 2);
     await ctl('service scale report=1');
     await ctl('service rm report');
@@ -176,7 +176,7 @@ describe('cluster reboot, remove and destroy', { skip: noLab }, () => {
     await vm1.powerOff();
     await converges(async () => assert.match(await nodeStates(), /vm1:Down/));
     t.diagnostic(await cluster(laptop, 'remove --yes vm1'));
-    assert.doesNotMatch(await nodeStates(), /vm1/);
+    assert.doesNotMatch(await nodeStates(), /\bvm1\b/);
     await vm1.boot();
     t.diagnostic(await cluster(laptop, 'remove --yes --delete-volumes root@vm1'));
     assert.equal(await vm1.run('swarmctl', 'volume', 'ls', '-q'), '');

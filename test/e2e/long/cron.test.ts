@@ -93,7 +93,7 @@ test('bad input is refused, and creates nothing', { skip }, async () => {
       error,
     );
   }
-  assert.doesNotMatch(await swarmctl('service', 'ls'), /bad/);
+  assert.doesNotMatch(await swarmctl('service', 'ls'), /\bbad\b/);
 });
 
 test('a job that has failed for good ends create and update with its error', {

@@ -120,8 +120,8 @@ test('a removed stack can be deployed at once, and goes with docker stack rm', {
 }, async () => {
   const host = 'manager-2';
   await call(host, 'DELETE', '/stacks/shop');
-  assert.doesNotMatch(await lab.swarmctl(host, 'network', 'ls'), /shop/);
-  assert.doesNotMatch(await lab.swarmctl(host, 'secret', 'ls'), /shop/);
+  assert.doesNotMatch(await lab.swarmctl(host, 'network', 'ls'), /\bshop/);
+  assert.doesNotMatch(await lab.swarmctl(host, 'secret', 'ls'), /\bshop/);
   await deploy(host, { Spec: shop('d') });
   assert.equal((await outcome(host)).State, 'deployed');
   await serves(host, 'abd');

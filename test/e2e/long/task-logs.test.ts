@@ -145,7 +145,8 @@ test("a stack's logs have its failed migration and its one-off jobs", { skip }, 
 
 test('the Docker CLI gets the tasks that it can name, or all with --raw', { skip }, async () => {
   const named = await lab.docker(MANAGER, ['service', 'logs', 'shop_web']);
-  assert.deepEqual([named.code, named.stdout.match(/v\d/g)], [0, ['v4', 'v4']], named.stderr);
+  const texts = named.stdout.match(/(?<=\| ).*/g);
+  assert.deepEqual([named.code, texts], [0, ['start v4', 'ERROR v4']], named.stderr);
   assert.match(
     (await lab.docker(MANAGER, ['service', 'logs', '--raw', 'shop_web'])).stdout,
     /start v1/,
