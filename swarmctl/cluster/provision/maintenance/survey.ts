@@ -26,7 +26,7 @@ export interface ClusterSurvey extends Inspection {
 }
 
 const NO_SSH = `this command works over SSH, and no SSH destination of this cluster is known
-Name a manager with \`swarmctl -H ssh://USER@MANAGER\`. Without SSH, use \`swarmctl node drain\` and \`swarmctl node rm\`.`;
+Name a manager with \`swarmctl -H ssh://USER@MANAGER\`. Without SSH, \`swarmctl node drain\` empties a node, and \`swarmctl node rm\` removes one.`;
 
 /** Reads the current context's cluster over SSH. Without words, it selects all nodes. */
 export async function surveyCluster(
