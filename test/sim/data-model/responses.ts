@@ -38,7 +38,9 @@ export class Responses {
 
   to(message: string, volumes: readonly string[], all: readonly Copy[]): Response {
     const datasets = this.#datasets;
-    const named = volumes.filter((volume) => message.includes(volume));
+    // The task's other volumes are listed last, and are not what the remedy is about.
+    const subject = message.replace(/; the task also needs .* from there/, '');
+    const named = volumes.filter((volume) => subject.includes(volume));
     if (message.includes('is behind')) return this.#toBehind(message, named, all);
     const copies = all.filter(({ kind }) => kind === 'volume');
     const copiesOf = (volume: string) => copies.filter((copy) => copy.volume === volume);

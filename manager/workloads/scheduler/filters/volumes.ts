@@ -1,3 +1,4 @@
+import { truncatedList } from '../../../../common/base/text.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
@@ -39,6 +40,7 @@ export const volumeClaimFilter: Filter = {
 };
 
 const STALE = 'a stale copy';
+const VOLUMES_SHOWN = 5;
 
 function mismatchOf({ obstacle, pins, choices, stale }: VolumeAffinity, id: string): Mismatch {
   if (obstacle) return { wanted: "the task's data", had: 'no copy that is known to be current' };
@@ -72,7 +74,10 @@ function unavailableData(
   // A node that is not ready may only be rebooting. Findings offer a release once that is unlikely.
   const release =
     pin.node && pin.node.status?.state !== NodeState.READY ? '' : `, ${orRelease(all)}`;
-  return problem && `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}${release}`;
+  const others = all.filter((other) => other !== pin).map(({ volume }) => describeData(volume));
+  const list = truncatedList(others, VOLUMES_SHOWN);
+  const rest = `${release}${list && `; the task also needs ${list} from there`}`;
+  return problem && `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}${rest}`;
 }
 
 /** The node's problem and its remedy. Undefined if it can run the task. */

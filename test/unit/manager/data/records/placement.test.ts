@@ -119,3 +119,13 @@ for (const stamp of [{}, USED_BY_DB]) {
     );
   });
 }
+
+test('a task that waits for a node names each of its volumes there', async (t) => {
+  const bench = await recordBench(t);
+  await bench.create({ volumes: ['data', 'wal', 'logs'] });
+  await bench.down('a');
+  assert.equal(
+    bench.places(),
+    'volume data is on a, which is down: start the node; the task also needs volume wal, volume logs from there',
+  );
+});
