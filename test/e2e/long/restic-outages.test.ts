@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { type TestContext, test } from 'node:test';
+import { RESTIC_LIMITS } from '../../../common/limits/restic.ts';
 import { type BackupServer, startS3 } from '../../support/backup-servers.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { freePort, LOOPBACK } from '../../support/loopback.ts';
@@ -25,11 +26,13 @@ const ERRORS = {
 async function faultyProxy(t: TestContext, server: BackupServer) {
   let outage: { status: keyof typeof ERRORS; from: RegExp; endsAt?: number } | undefined;
   let refused = 0;
+  let isFull = false;
   const proxy = createServer((incoming, response) => {
     const { method, url: path, headers } = incoming;
     if (outage?.from.test(`${method} ${path}`)) outage.endsAt ??= performance.now() + OUTAGE_MS;
-    if (outage?.endsAt && performance.now() < outage.endsAt) {
-      const { status } = outage;
+    const isOut = outage?.endsAt && performance.now() < outage.endsAt;
+    if (isOut || (isFull && method === 'PUT')) {
+      const status = outage?.status ?? 500;
       const [code, message] = ERRORS[status];
       refused++;
       incoming
@@ -55,6 +58,10 @@ async function faultyProxy(t: TestContext, server: BackupServer) {
     refused: () => refused,
     fail(status: keyof typeof ERRORS, from: RegExp): void {
       outage = { status, from };
+    },
+    /** Every write fails from now on, as at a server whose disk is full. */
+    fill(): void {
+      isFull = true;
     },
   };
 }
@@ -86,6 +93,17 @@ test("S3's temporary errors end no job", { ...AS_ROOT, concurrency: true }, asyn
       await node.executor.install(job, signal);
       assert.equal(node.read('db'), 'saved');
       assert.ok(proxy.refused() > 0);
+    }),
+    t.test('a restore from a full target soon does without a lock', async () => {
+      const proxy = await faultyProxy(t, server);
+      proxy.fill();
+      const [node, job] = [await rig(t), restoreJob(backups)];
+      await node.executor.stage(targetAt({ ...server, address: proxy.address }), job, OPTIONS);
+      await node.executor.install(job, signal);
+      assert.equal(node.read('db'), 'saved');
+      // restic's S3 client sends each attempt three times, and one more may start before it is stopped.
+      const most = 3 * (RESTIC_LIMITS.queryAttempts.max + 1);
+      assert.ok(proxy.refused() > 0 && proxy.refused() <= most, `${proxy.refused()} writes`);
     }),
     ...([500, 503] as const).map((status) =>
       t.test(`a listing, with ${status}`, async () => {

@@ -44,6 +44,8 @@ export interface ProcessIo {
   readonly onLine?: (line: string) => void;
   /** Replaces `onLine`. Resolves when the reader can take more. */
   readonly write?: (chunk: Buffer) => Promise<unknown>;
+  /** The caller can repeat the command without a lock, so a failure to write one ends it early. */
+  readonly isLockOptional?: boolean;
 }
 
 export interface ProcessSpec extends ProcessIo {
@@ -176,12 +178,16 @@ export class ResticProcess {
     // The first messages have the cause, and the last the outcome.
     this.#messages.splice(MESSAGES_KEPT / 2, this.#messages.length - MESSAGES_KEPT);
     if (!request) return;
-    const { access, attempts: maxAttempts } = this.#spec;
+    const { access, attempts: maxAttempts, isLockOptional } = this.#spec;
     const { attempts: before = 0, waitedMs = 0 } = this.#failedRequests.get(request) ?? {};
     const [attempts, backoffMs] = [before + 1, (parseDurationNs(backoff) ?? 0) / 1e6];
     this.#failedRequests.set(request, { attempts, waitedMs: waitedMs + backoffMs });
     if (isTransient(access, messages)) this.#backoffMs = Math.max(this.#backoffMs, backoffMs);
-    const error = finalError(access, { messages, attempts, waitedMs }, maxAttempts);
+    const isDispensable = isLockOptional && request.startsWith('Save(<lock/');
+    const error =
+      isDispensable && attempts >= RESTIC_LIMITS.queryAttempts.max
+        ? errorOf(access, messages)
+        : finalError(access, { messages, attempts, waitedMs }, maxAttempts);
     if (error) this.#stop.abort(error);
   }
 

@@ -174,7 +174,7 @@ export class Repository {
     const args = ['restore', checkedId(id), '--json', '--sparse', '--verify', `--target=${dir}`];
     args.push(...(options.include ?? []).map((path) => `--include=${path}`));
     try {
-      await this.#runOnce(transfer(args, options));
+      await this.#runOnce({ ...transfer(args, options), isLockOptional: true });
     } catch (error) {
       // A locked, full or read-only target is still readable. At worst, a prune fails the restore.
       if (!cannotLock(error)) throw error;
