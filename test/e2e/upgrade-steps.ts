@@ -117,6 +117,11 @@ export async function restoreBackup(lab: Lab, host = lab.manager): Promise<void>
   await lab.swarmctl(host, 'leave', '--force');
   const others = lab.hosts.filter((other) => other !== host);
   await Promise.all(others.map((other) => lab.verb('poweroff', other)));
+  await recoverBackup(lab, host);
+}
+
+/** Makes `host`, which has the backup and is in no swarm, the only manager. */
+export async function recoverBackup(lab: Lab, host = lab.manager): Promise<void> {
   const address = ['--advertise-addr', lab.address(host)];
   await lab.swarmctl(host, 'swarm', 'recover', BACKUP_IN_HOST, ...address, '--yes');
 }

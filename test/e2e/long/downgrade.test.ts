@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { FEATURE_LEVEL } from '../../../common/base/version.ts';
+import { checkoutOf, noHistory } from '../../compat/checkout.ts';
+import { LAST_RELEASE } from '../../compat/releases.ts';
+import { converges, image, Lab, noLab } from '../lab.ts';
+import {
+  assertWorkloadServes,
+  deployWorkload,
+  installOn,
+  inTasks,
+  joinArgs,
+  recoverBackup,
+  runningContainers,
+  saveBackup,
+  waitUntilReady,
+} from '../upgrade-steps.ts';
+
+/** The two ways back in docs/guides/upgrade.md. The second test continues the first. */
+const skip = noLab ?? noHistory(LAST_RELEASE.commit);
+const [FIRST, SECOND, WORKER] = ['manager-1', 'manager-2', 'worker-1'];
+const STARTS = 'wc -l </data/starts';
+let lab: Lab;
+let checkout: string;
+
+before(async () => {
+  if (skip) return;
+  checkout = checkoutOf(LAST_RELEASE.commit);
+  lab = await Lab.up({ managers: 2, workers: 1, checkout });
+  await lab.swarmctl(FIRST, 'swarm', 'update', '--dispatcher-heartbeat', '20s');
+  await deployWorkload(lab);
+  await lab.swarmctl(FIRST, 'service', 'update', '--route-add', 'web.internal:80', 'web');
+  for (const host of lab.hosts) {
+    const flags = `--name db-${host} --constraint node.hostname==${host} --mount src=${host},dst=/data`;
+    const command = [image('busybox'), 'sh', '-c', 'echo >>/data/starts; exec sleep 1d'];
+    await lab.swarmctl(FIRST, 'service', 'create', '--init', ...flags.split(' '), ...command);
+  }
+  await saveBackup(lab);
+});
+after(() => lab?.down());
+
+async function install(hosts: readonly string[], release?: string): Promise<void> {
+  for (const host of hosts) {
+    await installOn(lab, host, release);
+    await waitUntilReady(lab);
+  }
+}
+
+test('before the last manager is upgraded, a downgrade restarts no container', {
+  skip,
+}, async () => {
+  const containers = await runningContainers(lab);
+  await install([SECOND, WORKER]);
+  await install([WORKER, SECOND], checkout);
+  await assertWorkloadServes(lab);
+  assert.deepEqual(await runningContainers(lab), containers);
+});
+
+test('after a route has raised the level, the backup takes the same machines back', {
+  skip,
+}, async () => {
+  await install(lab.hosts);
+  await converges(async () => {
+    const level = await lab.swarmctl(FIRST, 'info', '-f', '{{.Swarm.RequiredFeatureLevel}}');
+    assert.equal(Number(level), FEATURE_LEVEL);
+  });
+  const secondId = await lab.swarmctl(SECOND, 'info', '-f', '{{.Swarm.NodeID}}');
+
+  for (const host of [SECOND, FIRST]) await lab.swarmctl(host, 'leave', '--force');
+  for (const host of lab.hosts) await installOn(lab, host, checkout);
+  await recoverBackup(lab);
+  await lab.swarmctl(SECOND, ...(await joinArgs(lab, SECOND, 'manager', FIRST)));
+  await converges(() => lab.swarmctl(FIRST, 'node', 'rm', secondId));
+
+  await waitUntilReady(lab);
+  await assertWorkloadServes(lab);
+  for (const [host, starts] of [
+    [FIRST, 2],
+    [SECOND, 2],
+    [WORKER, 1],
+  ] as const) {
+    await converges(async () =>
+      assert.deepEqual(await inTasks(lab, `db-${host}`, STARTS), [`${host}: ${starts}`]),
+    );
+  }
+});
