@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { isIPv6 } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -64,6 +64,8 @@ export const noLab = process.getuid?.() === 0 ? undefined : 'needs root, for net
 export class Lab {
   /** The one that is up: files of tests that run in one process share it. */
   static #present: { readonly options: string; readonly lab: Promise<Lab> } | undefined;
+  /** The environment of each lab that this process has started, by name. */
+  static readonly #started = new Map<string, NodeJS.ProcessEnv>();
   readonly name: string;
   readonly hosts: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
@@ -104,11 +106,24 @@ export class Lab {
         ? ['manager']
         : Array.from({ length: count }, (_, i) => `${role}-${i + 1}`);
     const lab = new Lab([...names('manager', managers), ...names('worker', workers)], options);
+    if (process.env['NODE_TEST_CONTEXT']) Lab.#downOnTimeout(lab);
     await lab.#script(['down']);
     if (!process.env['SWARM_LAB_PREPARED']) await lab.verb('prepare');
     await lab.verb(...args);
     if (swarm) await lab.makeSwarm(initFlags);
     return lab;
+  }
+
+  /** The runner ends a file that times out with SIGTERM, which skips its hooks. Its lab would slow all later files. */
+  static #downOnTimeout(lab: Lab): void {
+    if (Lab.#started.size === 0) {
+      process.once('SIGTERM', () => {
+        for (const env of Lab.#started.values())
+          spawnSync(SCRIPT, ['down'], { env: labEnv(env), stdio: 'ignore', timeout: STEP_MS });
+        process.exit(1);
+      });
+    }
+    Lab.#started.set(lab.name, lab.#env);
   }
 
   async down(): Promise<void> {
