@@ -52,7 +52,7 @@ function writeGroup(folder: string, name: string, files: readonly string[]): str
 }
 
 const all = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.test.ts') && !file.startsWith('e2e/'))
+  .filter((file) => /(?<!\.long)\.test\.ts$/.test(file) && !file.startsWith('e2e/'))
   .sort();
 const files = matching(all, process.argv.slice(2));
 const folder = mkdtempSync(join(COMPILED, 'groups-'));
