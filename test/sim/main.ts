@@ -1,23 +1,33 @@
+import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { runBatch } from './batch/batch.ts';
+import { runBatch, seedRange } from './batch/batch.ts';
 import type { Suite } from './batch/messages.ts';
-import { commandFor, describeFailure, describeOutcome, describeSummary } from './batch/report.ts';
+import {
+  commandFor,
+  describeFailure,
+  describeOutcome,
+  describeRegressionSeeds,
+  describeSummary,
+} from './batch/report.ts';
 import { RunnerProcess } from './batch/runner-process.ts';
 
-const USAGE = `usage: npm run check -- sim --seed S [--quiet]     one run, a line per event
-       npm run check -- sim --runs N [--start S]    many runs, a summary
+const USAGE = `usage: npm run check -- sim [--runs N]     N new seeds, by default 300; prints a summary
+                      [--start S]             the first seed; by default a random one
                       [--jobs J]              processes; by default one per CPU
                       [--minutes M]           starts no run after this time
-  --faults drawn|all   each run draws which kinds of faults it has, or has all of them
+       npm run check -- sim --seed S [--quiet]     one run, a line per event
+  --faults drawn|all   each run draws which kinds of faults it has (default), or has all of them
   --faults data        the model test of volumes
   --faults load        canaries and autoscaling under modelled load`;
+/** Seeds have 32 bits; this leaves space for those that follow the first. */
+const START_MAX = 2 ** 31;
 
 const { values } = parseArgs({
   options: {
     seed: { type: 'string' },
-    runs: { type: 'string' },
-    start: { type: 'string', default: '1' },
+    runs: { type: 'string', default: '300' },
+    start: { type: 'string', default: `${randomInt(START_MAX)}` },
     jobs: { type: 'string', default: `${availableParallelism()}` },
     minutes: { type: 'string', default: 'Infinity' },
     faults: { type: 'string', default: 'drawn' },
@@ -28,13 +38,7 @@ const { values } = parseArgs({
 const counts = [values.seed, values.runs, values.start, values.jobs];
 const areIntegers = counts.every((text) => text === undefined || /^\d{1,15}$/.test(text));
 const areInRange = Number(values.jobs) > 0 && Number(values.minutes) >= 0;
-const isTask = values.seed !== undefined || values.runs !== undefined;
-if (
-  !areIntegers ||
-  !areInRange ||
-  !isTask ||
-  !['drawn', 'all', 'data', 'load'].includes(values.faults)
-) {
+if (!areIntegers || !areInRange || !['drawn', 'all', 'data', 'load'].includes(values.faults)) {
   console.error(USAGE);
   process.exitCode = 2;
 } else {
@@ -52,15 +56,18 @@ async function runOne(seed: number, faults: Suite): Promise<void> {
   runner.end();
   console.log(describeOutcome(outcome));
   const { failure } = outcome;
-  if (failure) fail(describeFailure(order, failure.stack ?? failure.message));
+  if (!failure) return;
+  fail(describeFailure(order, failure.stack ?? failure.message));
+  console.log(describeRegressionSeeds(faults, [seed]));
 }
 
 async function runMany(faults: Suite): Promise<void> {
   const [start, runs, jobs, minutes] = [values.start, values.runs, values.jobs, values.minutes].map(
     Number,
   ) as [number, number, number, number];
+  console.log(`To repeat: npm run check -- sim --start ${start} --runs ${runs} --faults ${faults}`);
   const summary = await runBatch(
-    { start, runs, jobs, minutes, faults },
+    { seeds: seedRange(start, runs), jobs, minutes, faults },
     {
       failed: ({ seed, message }) => fail(describeFailure({ seed, faults }, message)),
       progress: (soFar) => console.log(`  ${describeSummary(soFar)}`),
@@ -69,7 +76,9 @@ async function runMany(faults: Suite): Promise<void> {
   console.log(`seeds ${start} to ${start + summary.runs - 1}, faults: ${faults}`);
   if (summary.runs < runs) console.log(`ended after ${minutes} minutes, of ${runs} runs wanted`);
   console.log(describeSummary(summary));
-  for (const { seed } of summary.failures) console.log(commandFor({ seed, faults }));
+  const failed = summary.failures.map(({ seed }) => seed);
+  for (const seed of failed) console.log(commandFor({ seed, faults }));
+  if (failed.length > 0) console.log(describeRegressionSeeds(faults, failed));
 }
 
 function fail(report: string): void {

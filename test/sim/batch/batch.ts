@@ -2,9 +2,7 @@ import type { Outcome, Suite } from './messages.ts';
 import { RunnerProcess, type RunnerProcessInit } from './runner-process.ts';
 
 export interface BatchInit {
-  /** The first seed; the others follow it. */
-  readonly start: number;
-  readonly runs: number;
+  readonly seeds: Iterable<number>;
   /** Processes that share them. */
   readonly jobs: number;
   readonly faults: Suite;
@@ -46,6 +44,11 @@ const NODE_OPTIONS = ['--max-semi-space-size=32', '--single-threaded-gc', '--sta
 const PROGRESS_MS = 30_000;
 const COUNTS = ['events', 'virtualMs', 'entries', 'elections', 'operations', 'cpuMs'] as const;
 
+/** `runs` consecutive seeds. */
+export function* seedRange(start: number, runs: number): Iterable<number> {
+  for (let seed = start; seed < start + runs; seed++) yield seed;
+}
+
 /** Runs many seeds on several processes. Resolves when all are done, or time is up. */
 export function runBatch(init: BatchInit, events: BatchEvents): Promise<Summary> {
   return new Batch(init, events).run();
@@ -65,13 +68,13 @@ class Batch {
     operations: 0,
     cpuMs: 0,
   };
+  readonly #seeds: Iterator<number, undefined>;
   #rss = 0;
-  #next: number;
 
   constructor(init: BatchInit, events: BatchEvents) {
     this.#init = init;
     this.#events = events;
-    this.#next = init.start;
+    this.#seeds = init.seeds[Symbol.iterator]();
   }
 
   async run(): Promise<Summary> {
@@ -101,9 +104,8 @@ class Batch {
   }
 
   #take(): number | undefined {
-    const { start, runs, minutes } = this.#init;
-    const isOver = performance.now() - this.#began >= minutes * 60_000;
-    return isOver || this.#next >= start + runs ? undefined : this.#next++;
+    const isOver = performance.now() - this.#began >= this.#init.minutes * 60_000;
+    return isOver ? undefined : this.#seeds.next().value;
   }
 
   #count(outcome: Outcome): void {

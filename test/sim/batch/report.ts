@@ -1,5 +1,5 @@
 import type { Summary } from './batch.ts';
-import type { Order, Outcome } from './messages.ts';
+import type { Order, Outcome, Suite } from './messages.ts';
 
 /** The command that repeats a run. */
 export function commandFor({ seed, faults }: Order): string {
@@ -8,6 +8,10 @@ export function commandFor({ seed, faults }: Order): string {
 
 export function describeFailure(order: Order, message: string): string {
   return `FAILED: ${commandFor(order)}\n  ${message}`;
+}
+
+export function describeRegressionSeeds(faults: Suite, seeds: readonly number[]): string {
+  return `After the fix, add ${seeds.join(', ')} to "${faults}" in test/sim/regression-seeds.ts.`;
 }
 
 export function describeOutcome(outcome: Outcome): string {

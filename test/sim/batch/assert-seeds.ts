@@ -1,22 +1,19 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { runBatch } from './batch.ts';
-import { commitSeed } from './commit-seed.ts';
 import type { Suite } from './messages.ts';
 import { describeFailure, describeSummary } from './report.ts';
 
-/** Runs the seeds that follow from the commit, and prints the command that repeats them. */
-export async function assertCommitSeeds(
+/** Runs the seeds, and fails with the command that repeats each failure. */
+export async function assertSeeds(
   t: TestContext,
   faults: Suite,
-  minutes: number,
+  seeds: Iterable<number>,
 ): Promise<void> {
-  const start = commitSeed(process.cwd());
   const summary = await runBatch(
-    { start, runs: Infinity, jobs: 1, faults, minutes },
+    { seeds, jobs: 1, faults, minutes: Infinity },
     { failed: () => undefined, progress: () => undefined },
   );
-  t.diagnostic(`npm run check -- sim --start ${start} --runs ${summary.runs} --faults ${faults}`);
   t.diagnostic(describeSummary(summary));
   const failures = summary.failures.map(({ seed, message }) =>
     describeFailure({ seed, faults }, message),
