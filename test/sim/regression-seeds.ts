@@ -3,7 +3,9 @@ import type { Suite } from './batch/messages.ts';
 /** The seeds that have found a bug, by their `--faults`. `npm test` runs them. */
 export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   drawn: [],
-  all: [],
+  all: [
+    26364026, // a repeated move removed the record that the source's late report needed
+  ],
   data: [],
   load: [],
 };

@@ -2,6 +2,9 @@ import type { VolumeMovePhase } from '../../../common/api/data/volume-move.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 
+/** The `progress.pass` of a move from the start of its final pass on. The others count from 1. */
+export const FINAL_PASS = 0;
+
 export function isActive({ phase }: VolumeMove): boolean {
   return phase < Phase.COMPLETED;
 }

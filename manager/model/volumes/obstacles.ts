@@ -90,5 +90,5 @@ export function unusableCopy(
     copyState(claim) === 'moving'
       ? 'is part of a move whose outcome is unknown'
       : 'is stale, and no node has reported the current copy';
-  return `${data} on ${node} ${state}: start or join the other node, run ${adopt} and lose any later writes, ${release}`;
+  return `${data} on ${node} ${state}: start or join the other node, and wait for its report. If that does not help, run ${adopt} and lose any later writes, ${release}`;
 }

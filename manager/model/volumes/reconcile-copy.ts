@@ -6,6 +6,7 @@ import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../../proto/gen/
 import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { createdAt } from '../meta.ts';
+import { isDown } from '../nodes/nodes.ts';
 import { isConfirmed } from './claim-lifecycle.ts';
 import {
   claimVolume,
@@ -112,8 +113,9 @@ function settleTransfer(tx: WriteTx, claim: VolumeClaim): void {
   const activate = () => restamp(tx, claim.id, { state: State.ACTIVE, transfer: '' });
   if (stamp.state === State.OUTGOING) {
     // A restored store may have abandoned a move that had completed, which only the target can tell.
-    const hasFailed =
-      move && move.phase !== Phase.COMPLETED && !tx.get('node', move.toNodeId)?.volumesUnreported;
+    const target = move && tx.get('node', move.toNodeId);
+    const isAwaited = target?.predatesRestore || (target?.volumesUnreported && !isDown(target));
+    const hasFailed = move && move.phase !== Phase.COMPLETED && !isAwaited;
     if (hasFailed || hasPeer(State.INCOMING)) activate();
   } else if (hasPeer(State.MOVED)) activate();
   else if (!move?.needsCleanup && others.some(({ state }) => state === State.ACTIVE)) {

@@ -4,6 +4,7 @@ import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { isActive, phaseName } from '../../../manager/model/volumes/moves.ts';
 import type { ReadTx, StoreChange } from '../../../manager/store/types.ts';
 import { VolumeMove_Phase as Phase, type VolumeMove } from '../../../proto/gen/swarm/objects.ts';
+import { isMoving } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { SimTransfers } from '../cluster/sim-transfers.ts';
 import type { SimWorker } from '../cluster/sim-worker.ts';
 import { Violation } from '../world/world.ts';
@@ -45,7 +46,7 @@ function assertComplete(tx: ReadTx, move: VolumeMove, disks: Disks): void {
 /** What moves have left behind, for people; '' if nothing. A lost node is never cleaned up. */
 export function unfinishedMoves(
   tx: ReadTx,
-  transfers: SimTransfers,
+  { transfers, workers }: Disks,
   lost: readonly string[],
 ): string {
   const isReachable = ({ toNodeId }: { readonly toNodeId: string }) => !lost.includes(toNodeId);
@@ -54,7 +55,17 @@ export function unfinishedMoves(
   );
   const holds = [...tx.all('hold')].filter(({ nodeId }) => !lost.includes(nodeId));
   const copies = transfers.leftovers().filter(isReachable);
+  // No user settles these, and no task need be waiting for them.
+  const unsettled = workers
+    .filter(({ name }) => !lost.includes(name))
+    .flatMap(({ name, engine }) =>
+      engine.volumes.disk.stamps
+        .inventory()
+        .filter(({ stamp }) => isMoving(stamp))
+        .map((volume) => claimId(name, volume.name)),
+    );
   return [
+    ...unsettled.map((id) => `${id} is still an end of a move`),
     ...moves.map((move) => `move ${move.id} is ${phaseName(move)}`),
     ...holds.map(({ id }) => `${id} is held`),
     ...copies.map(({ id, toNodeId }) => `${toNodeId} has a partial copy of ${id}`),

@@ -36,9 +36,9 @@ export class MoveClients {
 
   /** What moves have left behind in the leader's store and on the workers; '' if nothing. */
   unfinished(store: Store, lost: ReadonlySet<unknown>): string {
-    const { transfers, workers } = this.#cluster;
+    const { workers } = this.#cluster;
     const names = workers.filter((worker) => lost.has(worker)).map(({ name }) => name);
-    return store.view((tx) => unfinishedMoves(tx, transfers, names));
+    return store.view((tx) => unfinishedMoves(tx, this.#cluster, names));
   }
 
   #actLater(): void {

@@ -32,8 +32,7 @@ export class Responses {
     this.#hasLostCluster ||= kind === 'disaster';
     this.#hasRecovered ||= kind === 'recover';
     if ((kind === 'move' || kind === 'drain') && this.#moves === 'none') this.#moves = 'known';
-    if ((kind === 'recover' || kind === 'rewind') && this.#moves === 'known')
-      this.#moves = 'forgotten';
+    if (kind === 'recover' && this.#moves === 'known') this.#moves = 'forgotten';
   }
 
   to(message: string, volumes: readonly string[], all: readonly Copy[]): Response {

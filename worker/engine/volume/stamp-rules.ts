@@ -35,7 +35,7 @@ export function checkActive(name: string, stamp: VolumeStamp | undefined): void 
       ? 'it was moved'
       : 'another copy superseded it, or "stack down --volumes" could not reach it';
   const message = isMoving(stamp)
-    ? `volume ${name} is being moved: wait for the move to end or, if none is running, ${adopt}`
+    ? `volume ${name} is being moved: wait for the move to end or, if the cluster's state was restored during it, ${adopt}`
     : `volume ${name} on this node is stale, because ${cause}: use the current copy (see "swarmctl volume ls --cluster"), remove this one, or ${adopt}`;
   throw withReason(new SwarmError('SWM_FAILED_PRECONDITION', message), TaskReason.DATA_UNAVAILABLE);
 }

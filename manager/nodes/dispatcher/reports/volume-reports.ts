@@ -64,6 +64,11 @@ export async function recordReport(
   await write(removed, (tx, volume) => forgetVolume(tx, { volume, nodeId }));
   const accepted = store.view((tx) => withinLimits(tx, nodeId, volumes));
   await write(accepted, (tx, volume) => record(tx, nodeId, volume, clock.now()));
+  // A late final pass can undo a change before the node has reported it, which leaves the record as it is.
+  for (const { name } of accepted) {
+    const claim = store.view((tx) => tx.get('claim', claimId(nodeId, name)));
+    if (claim) session.noteClaim(claim);
+  }
   const unlisted = session.unlistedVolumes;
   if (!unlisted) return;
   for (const { name } of volumes) unlisted.delete(name);

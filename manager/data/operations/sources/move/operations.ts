@@ -9,12 +9,13 @@ import type {
   VolumeMoveResponse,
 } from '../../../../../proto/gen/swarm/control.ts';
 import { VolumeMove_Phase as Phase, VolumeMove } from '../../../../../proto/gen/swarm/objects.ts';
+import { NodeState } from '../../../../../proto/gen/swarm/types.ts';
 import { admitFeatures } from '../../../../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeObject } from '../../../../admission/write.ts';
 import { byLastWrite } from '../../../../model/meta.ts';
 import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { hasStamps } from '../../../../model/volumes/copy-state.ts';
-import { isActive } from '../../../../model/volumes/moves.ts';
+import { FINAL_PASS, isActive } from '../../../../model/volumes/moves.ts';
 import type { WriteTx } from '../../../../store/types.ts';
 import { planMove } from './plan.ts';
 import { abandonMove } from './steps.ts';
@@ -53,12 +54,19 @@ export function beginMove(tx: WriteTx, random: Random, request: MoveVolumeReques
   admitFeatures(tx, 'move', { before: undefined, after: move });
 
   const excess = records.length - VOLUME_MOVE_LIMITS.records.max;
-  const obsolete = records.filter(
-    (old, at) => at < excess || (old.fromNodeId === fromNodeId && old.volumes[0] === volume),
+  const obsolete = records.filter((old, at) =>
+    mayHaveLeftSeal(old)
+      ? at < excess && tx.get('node', old.fromNodeId)?.status?.state !== NodeState.DOWN
+      : at < excess || (old.fromNodeId === fromNodeId && old.volumes[0] === volume),
   );
   for (const { id } of obsolete.slice(-PRUNED_AT_ONCE)) tx.remove('move', id);
   tx.create('move', move);
   return move;
+}
+
+/** The source may yet report itself outgoing, and then only this record proves that the move failed. */
+function mayHaveLeftSeal({ phase, progress }: VolumeMove): boolean {
+  return phase !== Phase.COMPLETED && progress?.pass === FINAL_PASS;
 }
 
 /** The volume stays on its source. Throws SWM_FAILED_PRECONDITION once the move has completed. */

@@ -9,7 +9,7 @@ import {
 import type { ControllerComponents } from '../../../../controller/controller.ts';
 import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { mayShrink } from '../../../../model/volumes/copies/lineage.ts';
-import { transferId } from '../../../../model/volumes/moves.ts';
+import { FINAL_PASS, transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import type { Copy } from '../../../holds/holds.ts';
 import { requirePort } from '../../../node-calls.ts';
@@ -96,7 +96,7 @@ export class MoveSource implements Source {
 
   /** A move whose tasks are stopped never waits for others. */
   async seal(): Promise<void> {
-    await this.#pass(Phase.SYNCING, 0);
+    await this.#pass(Phase.SYNCING, FINAL_PASS);
     await this.#session.change({ phase: Phase.INSTALLING });
   }
 
