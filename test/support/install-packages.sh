@@ -46,7 +46,7 @@ for pair in "${wanted[@]}"; do has "${pair%:*}" || packages+=("${pair##*:}"); do
 # prometheus and etcd a server, and busybox-static would remove the busybox package.
 programs=()
 [[ $1 != tests && $1 != long ]] || has docker || programs+=(./usr/bin/docker:docker.io)
-[ "$1" != tests ] || has promtool || programs+=(./usr/bin/promtool:prometheus)
+[[ $1 != tests && $1 != long ]] || has promtool || programs+=(./usr/bin/promtool:prometheus)
 [ "$1" != long ] || has prometheus || programs+=(./usr/bin/prometheus:prometheus)
 [ "$1" != bench ] || has etcd || programs+=(./usr/bin/etcd:etcd-server)
 has "$TOOLS/busybox" || ! ldd /bin/busybox >/dev/null 2>&1 || programs+=(./bin/busybox:busybox-static)
@@ -66,7 +66,7 @@ needs_kernel() {
   [ -z "$name" ] || [ ! -d "/var/tmp/swarm-linux/$name" ]
 }
 if [ ${#missing[@]} = 0 ]; then
-  [ "$1" != tests ] || ! needs_kernel || apt-get update -qq || true
+  [[ $1 != tests && $1 != long ]] || ! needs_kernel || apt-get update -qq || true
   exit 0
 fi
 

@@ -46,6 +46,12 @@ test('files that miss the deadline are named, and do not fail the run', async (t
   assert.equal(status, 0);
 });
 
+test('a file that starts from another script is reported by its own name', async (t) => {
+  const options = `files: ['source.test.ts'], entryOf: () => sample`;
+  const { stdout } = await runSample(t, `test('passes', () => {});`, { options });
+  assert.match(stdout, /\d {2}source\.test\.ts\nPassed: 1, failed: 0/);
+});
+
 test('a file that hangs is killed, and fails the run', async (t) => {
   const options = 'timeoutMs: 100';
   const { status, stdout } = await runSample(t, 'setInterval(() => {}, 1000);', { options });

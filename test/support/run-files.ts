@@ -18,6 +18,10 @@ export interface TestRun {
   readonly timeoutMs: number;
   /** Once this is false no further file starts, and the summary names those that are left. */
   readonly mayStart?: () => boolean;
+  /** At most one such file runs at a time. */
+  readonly isSerial?: (file: string) => boolean;
+  /** The script to start for a file, such as its compiled form. By default the file itself. */
+  readonly entryOf?: (file: string) => string;
 }
 
 type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
@@ -27,7 +31,7 @@ type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
  * file, the results go there instead, for test/main.ts to summarize.
  */
 export async function runFiles(options: TestRun): Promise<void> {
-  const { files, processes, timeoutMs, mayStart = () => true } = options;
+  const { files, processes, isSerial, mayStart = () => true } = options;
   const resultsFile = process.env['SWARM_TEST_RESULTS'];
   delete process.env['SWARM_TEST_RESULTS'];
   process.env['PATH'] = testPath(process.env);
@@ -35,8 +39,9 @@ export async function runFiles(options: TestRun): Promise<void> {
   const notRun = await runPool(files, {
     concurrency: processes,
     mayStart,
+    isSerial,
     async run(file) {
-      const report = runFile(file, timeoutMs, results);
+      const report = runFile(file, options, results);
       // Concurrent reports would interleave, so each is printed whole.
       const chunks = files.length > 1 ? [await text(report)] : report;
       for await (const chunk of chunks) process.stdout.write(chunk);
@@ -51,15 +56,17 @@ export async function runFiles(options: TestRun): Promise<void> {
 }
 
 /** Appends to `results`, and returns the report. */
-function runFile(file: string, timeoutMs: number, results: Result[]): Readable {
-  return run({ files: [resolve(file)], timeout: timeoutMs })
+function runFile(file: string, { timeoutMs, entryOf }: TestRun, results: Result[]): Readable {
+  const entry = resolve(entryOf?.(file) ?? file);
+  return run({ files: [entry], timeout: timeoutMs })
     .on('test:pass', (test: Ended) => {
       results.push(enforceSkipPolicy(resultOf(test, 'passed'), process.getuid?.() === 0));
     })
     .on('test:fail', (test) => {
       results.push({ ...resultOf(test, 'failed'), error: errorOf(test.details.error) });
     })
-    .on('test:complete', ({ name, nesting, details }) => {
+    .on('test:complete', ({ name: title, nesting, details }) => {
+      const name = title === entry ? file : title;
       // Unit test files share processes, and each is a top-level suite named by its path.
       if (nesting > 0 || !name.endsWith('.test.ts')) return;
       const outcome = details.passed ? 'passed' : 'failed';
