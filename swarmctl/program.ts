@@ -11,6 +11,7 @@ import { findTarget, type Target } from './contexts/resolve-target.ts';
 import { ignoreFlag } from './options/docker-flags.ts';
 import { applyImageEnvironment } from './options/image-environment.ts';
 import { type Caller, type Context, describeError } from './output/context.ts';
+import { printStackTraces } from './output/stack-traces.ts';
 import { type Output, TextOutput } from './output/text-output.ts';
 
 /** As the docker CLI: 125 where a flag is wrong. */
@@ -47,8 +48,10 @@ export type ProgramInit = Omit<Context, 'api' | 'exit' | 'out' | 'err'> & {
 export async function runCommandLine(argv: readonly string[], init: ProgramInit): Promise<number> {
   const out = new TextOutput(() => init.out);
   const err = new TextOutput(() => init.err);
+  let stopTraces: (() => void) | undefined;
   try {
     const { options, rest } = parseGlobalOptions(argv, { out, err });
+    if (isDebug(options)) stopTraces = printStackTraces(err);
     const env = options.config ? { ...init.env, DOCKER_CONFIG: options.config } : init.env;
     const target = await findTarget(options, { env, err }).catch((failure: Error) => {
       if (!NEEDS_NO_TARGET.test(rest[0] ?? 'help')) throw failure;
@@ -92,6 +95,8 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     return context.exit.code;
   } catch (error) {
     return reportFailure(err, error);
+  } finally {
+    stopTraces?.();
   }
 }
 
@@ -102,6 +107,10 @@ function reportFailure(err: TextOutput, error: unknown): number {
   }
   err.write(`${describeError(error)}\n`);
   return error instanceof CliError ? error.exitCode : 1;
+}
+
+function isDebug({ debug, logLevel }: GlobalOptions): boolean {
+  return debug === true || logLevel === 'debug';
 }
 
 function isQuiet({ debug, logLevel }: GlobalOptions): boolean {
@@ -118,7 +127,7 @@ async function createClient(
     ...target,
     token: caller.env['SWARM_USER_TOKEN']?.trim(),
     ...(isQuiet(options) ? {} : { onWarning: log('WARNING') }),
-    ...(options.debug || options.logLevel === 'debug' ? { onRequest: log('DEBUG') } : {}),
+    ...(isDebug(options) ? { onRequest: log('DEBUG') } : {}),
   };
   const failover = target.createFailover?.(settings);
   const node = new ApiClient(target.host, { ...settings, router: failover });

@@ -107,7 +107,17 @@ export function isSwarmError(error: unknown, ...codes: ErrorCode[]): error is Sw
   return error instanceof SwarmError && (codes.length === 0 || codes.includes(error.code));
 }
 
+/** The errors that JavaScript throws at faulty code. Those of Node.js's argument checks have a code. */
+export function isBug(error: unknown): error is Error {
+  const isThrownByEngine = [TypeError, RangeError, ReferenceError].some((k) => error instanceof k);
+  return isThrownByEngine && !('code' in (error as Error));
+}
+
+/** Called with each error that is reduced to its message, which loses its stack. For `swarmctl --debug`. */
+export const errorObservers = new Set<(error: unknown) => void>();
+
 /** The text of anything that was thrown. */
 export function errorMessage(error: unknown): string {
+  for (const observe of errorObservers) observe(error);
   return error instanceof Error ? error.message : String(error);
 }

@@ -45,10 +45,10 @@ export function createRootCommand(streams: Streams): Command {
       '--config <directory>',
       'directory with logins, contexts and certificates (default: $DOCKER_CONFIG or ~/.docker)',
     )
-    .option('-D, --debug', 'log each API request to stderr')
+    .option('-D, --debug', 'log API requests and the stacks of unexpected errors to stderr')
     .option(
       '-l, --log-level <level>',
-      "debug logs API requests; error and fatal hide the API's Warning headers (default: info)",
+      "debug is like --debug; error and fatal hide the API's Warning headers (default: info)",
       parseLogLevel,
     )
     .option('--tls', "like --tlsverify, but trust the system's CAs if there is no ca.pem")

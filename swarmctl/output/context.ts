@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Readable } from 'node:stream';
+import { errorMessage, isBug } from '../../common/base/errors.ts';
 import { withComposeKeys } from '../../common/stacks/plan-keys.ts';
 import { type ApiClient, ApiError } from '../client/client.ts';
 import type { TextOutput } from './text-output.ts';
@@ -67,7 +68,8 @@ export function describeError(error: unknown): string {
   }
   if (isConnectionLost(error))
     return 'the connection to swarmd was lost before the response was complete';
-  return error instanceof Error ? error.message : String(error);
+  const hint = isBug(error) ? ' (probably a bug in swarmctl: --debug prints the stack)' : '';
+  return errorMessage(error) + hint;
 }
 
 /** The code goes on its own line, so that scripts can still match Docker's lines exactly. */
