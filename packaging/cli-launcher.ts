@@ -2,9 +2,12 @@
 //
 // Node's own compile cache holds only a file's top level, and leaves every function to be compiled on its
 // first call. The launcher is CommonJS, because the ES module loader costs a sixth of a short command.
-import { readFileSync, renameSync, unlink, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { Script } from 'node:vm';
 import { compileCacheDirectory } from '../swarmctl/base/cache-directory.ts';
+import { type CachedChunk, cachePath, readCache, removeCache, writeCache } from './code-cache.ts';
+
+declare const ENTRY_CHUNK: string;
 
 type Exports = Readonly<Record<string, unknown>>;
 type Chunk = (module: { exports: Exports }, require: (id: string) => unknown) => void;
@@ -27,60 +30,80 @@ const LAZY_BUILTINS = new Set([
 const FLUSH_AGE_SECONDS = 10;
 
 const cacheDirectory = compileCacheDirectory(process.env);
-const chunks = new Map<string, Exports>();
+const modules = new Map<string, { exports: Exports }>();
+/** Compiles the chunks of the `import()` that is running. */
+let compile: ((name: string) => Script) | undefined;
 let hasSentRequest = false;
-const core = load('core');
+
 // Without this, Node.js frees its heap page by page before it exits.
 process.once('beforeExit', () => process.exit());
+runEntry(ENTRY_CHUNK);
 
 function requireModule(id: string): unknown {
-  if (id.startsWith('core:')) return core[id];
-  if (id.startsWith('chunk:')) return lazily(() => load(id.slice('chunk:'.length)));
   if (id.endsWith('.node')) return require(id);
-  return LAZY_BUILTINS.has(id) ? lazily(() => builtin(id)) : builtin(id);
+  if (!id.startsWith('./')) return builtin(id);
+  const name = id.slice('./'.length);
+  return modules.get(name)?.exports ?? (compile ? run(name, compile) : runEntry(name));
 }
 
-function builtin(id: string): Exports {
-  hasSentRequest ||= id === 'node:http' || id === 'node:https';
-  return process.getBuiltinModule(id) as Exports;
-}
-
-/** Loads the module when an export is first read, which esbuild's output does at each use. */
-function lazily(exports: () => Exports): object {
+function builtin(id: string): unknown {
+  const load = () => {
+    hasSentRequest ||= id === 'node:http' || id === 'node:https';
+    return process.getBuiltinModule(id) as Exports;
+  };
+  if (!LAZY_BUILTINS.has(id)) return load();
+  // esbuild's output reads an export at each use, and copies them all for `import()`.
   return new Proxy(Object.create(null), {
-    get: (_, name: string) => exports()[name],
-    // For `import()`, which copies the exports.
-    ownKeys: () => Object.keys(exports()),
+    get: (_, name: string) => load()[name],
+    ownKeys: () => Object.keys(load()),
     getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
   });
 }
 
-function load(name: string): Exports {
-  const module = { exports: chunks.get(name) ?? {} };
-  if (!chunks.has(name)) (compile(name).runInThisContext() as Chunk)(module, requireModule);
-  chunks.set(name, module.exports);
-  return module.exports;
+function run(name: string, scriptOf: (name: string) => Script): Exports {
+  const module = { exports: {} };
+  modules.set(name, module);
+  try {
+    (scriptOf(name).runInThisContext() as Chunk)(module, requireModule);
+    return module.exports;
+  } catch (error) {
+    modules.delete(name);
+    throw error;
+  }
 }
 
-/** A cache file begins with its source, of which V8 would compare only the length. */
-function compile(name: string): Script {
-  const filename = `${__dirname}/swarmctl/${name}.js`;
-  const source = readFileSync(filename);
-  const code = source.toString();
-  if (!cacheDirectory) return new Script(code, { filename });
-  const path = `${cacheDirectory}/${name}.${process.version}-${process.arch}`;
-  const cache = readCache(path);
-  if (cache?.subarray(0, source.length).equals(source)) {
-    const script = new Script(code, { filename, cachedData: cache.subarray(source.length) });
-    // V8 has now compiled it lazily, and would reuse that: the next run writes the new cache.
-    if (script.cachedDataRejected) unlink(path, () => {});
+/** Runs the target of an `import()` and its imports, which share one cache file. */
+function runEntry(entry: string): Exports {
+  const path = cacheDirectory && cachePath(cacheDirectory, entry);
+  const cache = (path && readCache(path)) || new Map<string, CachedChunk>();
+  const isCore = entry === ENTRY_CHUNK;
+  const added = new Map<string, { source: Buffer; script: Script }>();
+  let isRejected = false;
+  compile = (name) => {
+    const filename = `${__dirname}/swarmctl/${name}`;
+    const { source = readChunk(filename), bytecode } = cache.get(name) ?? {};
+    const script =
+      path && !bytecode && !isCore
+        ? compileEagerly(source.toString(), filename)
+        : new Script(source.toString(), { filename, cachedData: bytecode });
+    if (!bytecode) added.set(name, { source, script });
+    isRejected ||= script.cachedDataRejected === true;
     return script;
+  };
+  try {
+    return run(entry, compile);
+  } finally {
+    compile = undefined;
+    const save = (file: string) => {
+      for (const [name, { source, script }] of added)
+        cache.set(name, { source, bytecode: script.createCachedData() });
+      if (added.size > 0) writeCache(file, cache);
+    };
+    // V8 has compiled a rejected chunk lazily, and would reuse that: the next run writes the new cache.
+    if (path && isRejected) removeCache(path);
+    else if (path && isCore) afterTypicalCommand(() => save(path));
+    else if (path) save(path);
   }
-  const script = name === 'core' ? new Script(code, { filename }) : compileEagerly(code, filename);
-  const save = () => writeCache(path, Buffer.concat([source, script.createCachedData()]));
-  if (name === 'core') afterTypicalCommand(save);
-  else save();
-  return script;
 }
 
 /** Commands that call the API all run the same part of the core, and only that is worth caching. */
@@ -88,6 +111,17 @@ function afterTypicalCommand(action: () => void): void {
   process.once('exit', (code) => {
     if (code === 0 && hasSentRequest && process.uptime() < FLUSH_AGE_SECONDS) action();
   });
+}
+
+function readChunk(filename: string): Buffer {
+  try {
+    return readFileSync(filename);
+  } catch (cause) {
+    throw new Error(
+      `cannot read ${filename}. If swarmctl was just upgraded, run the command again; otherwise reinstall it.`,
+      { cause },
+    );
+  }
 }
 
 /** Compiles every function, so that the cache does not depend on which command wrote it. */
@@ -98,25 +132,5 @@ function compileEagerly(code: string, filename: string): Script {
     return new Script(code, { filename });
   } finally {
     v8.setFlagsFromString('--lazy');
-  }
-}
-
-function readCache(path: string): Buffer | undefined {
-  try {
-    return readFileSync(path);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Atomic and synced, because V8 does not verify a checksum. */
-function writeCache(path: string, data: Buffer): void {
-  const temporary = `${path}.${process.pid}`;
-  try {
-    writeFileSync(temporary, data, { mode: 0o600, flush: true });
-    renameSync(temporary, path);
-  } catch {
-    // A full or read-only disk only costs the next command some time.
-    unlink(temporary, () => {});
   }
 }

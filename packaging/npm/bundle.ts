@@ -1,22 +1,15 @@
 // Writes the programs of the npm package to dist/npm. Libraries stay dependencies.
 import { rmSync } from 'node:fs';
 import { build } from 'esbuild';
+import { DAEMON_PROGRAMS, SOURCE_MAPS } from '../bundle-options.ts';
 import { bundleDashboard } from '../dashboard.ts';
 
 const OUTPUT = 'dist/npm';
 
 rmSync(OUTPUT, { recursive: true, force: true });
 await build({
-  entryPoints: {
-    swarmd: 'swarmd/main.ts',
-    swarmctl: 'swarmctl/main.ts',
-    'fs-helper-main': 'worker/engine/files/helper/fs-helper-main.ts',
-    'grep-main': 'worker/engine/logs/grep/grep-main.ts',
-    // The released name stays: running holders exec it after an upgrade.
-    'standby-main': 'netdriver/resolver/fallback/fallback-main.ts',
-    'transfer-main': 'worker/engine/data/transfer/transfer-main.ts',
-    'watchdog-main': 'worker/engine/data/snapshot/watchdog-main.ts',
-  },
+  ...SOURCE_MAPS,
+  entryPoints: { ...DAEMON_PROGRAMS, swarmctl: 'swarmctl/main.ts' },
   outdir: OUTPUT,
   outExtension: { '.js': '.mjs' },
   bundle: true,

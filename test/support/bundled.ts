@@ -8,6 +8,10 @@ const require = createRequire(import.meta.url);
 /** Writes the programs to `folder` as the package has them, with the native code for this machine. */
 export async function writeBundled(folder: string): Promise<void> {
   await bundle(process.cwd(), folder);
+  copyAddons(folder);
+}
+
+export function copyAddons(folder: string): void {
   const leveldb = join(dirname(require.resolve('classic-level')), 'prebuilds');
   const prebuilt =
     process.arch === 'arm64'
@@ -18,7 +22,7 @@ export async function writeBundled(folder: string): Promise<void> {
   replace(join(koffi, `linux_${process.arch}/koffi.node`), join(folder, 'koffi.node'));
 }
 
-/** Daemons of a lab may run this code: written over in place, it would end them. */
+/** Atomic, because a lab may start a program meanwhile. */
 function replace(source: string, file: string): void {
   copyFileSync(source, `${file}.new`);
   renameSync(`${file}.new`, file);

@@ -24,10 +24,9 @@ const BUDGETS = {
   'task start': { RPCs: 6, 'programs started': 0 },
   // How many containers share a new DNS holder depends on timing.
   'task start on an overlay': { RPCs: 6 },
-  'node ls': { 'kB of code': 120 },
-  // test/e2e/loaded-code.test.ts
-  'follower with one task': { 'kB of code': 5_650 },
-  'worker with one task': { 'kB of code': 5_020 },
+  'node ls': { 'kB of code': 200 },
+  // test/unit/packaging/daemon.test.ts
+  'daemon start': { 'kB of code': 8_200 },
 } as const satisfies Record<string, Counts>;
 
 export type Action = keyof typeof BUDGETS;

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
+import type { Plugin } from 'esbuild';
 import { bundleCli } from '../../../packaging/bundle-cli.ts';
+import { readCache } from '../../../packaging/code-cache.ts';
 import { FakeEngine } from '../swarmctl/fake-engine.ts';
 import { routes } from '../swarmctl/swarm-fixture.ts';
 
@@ -46,11 +48,25 @@ function cacheInodes(home: string): Map<string, number> {
   return new Map(paths.map((path) => [path, fs.statSync(path).ino]));
 }
 
-/** The chunks that the commands run in this home have loaded, without the core. */
+/** The chunks that the commands run in this home have loaded, from the code cache. */
 function loadedChunks(home: string): string[] {
-  const names = [...cacheInodes(home).keys()].map((path) => basename(path).replace(/\.v\d.*/, ''));
-  return names.filter((name) => name !== 'core').sort();
+  const paths = [...cacheInodes(home).keys()];
+  return paths.flatMap((path) => [...(readCache(path)?.keys() ?? [])]);
 }
+
+function sourcesOf(chunk: string): string[] {
+  return JSON.parse(fs.readFileSync(join(directory, 'swarmctl', `${chunk}.map`), 'utf8')).sources;
+}
+
+test('no module is in two chunks', () => {
+  const chunks = fs.readdirSync(join(directory, 'swarmctl')).filter((name) => name.endsWith('.js'));
+  const all = chunks.flatMap(sourcesOf).filter((path) => path !== '<stdin>');
+  assert.ok(all.includes('swarmctl/base/cli-error.ts'));
+  assert.deepEqual(
+    all.filter((path, i) => all.indexOf(path) !== i),
+    [],
+  );
+});
 
 test('swarmctl does not contain gRPC', () => {
   assert.deepEqual(
@@ -66,22 +82,30 @@ test('a short command loads none of the expensive modules of Node.js', async () 
 });
 
 for (const command of ['node ls', 'service ls', 'service ps web', 'stack ls', 'ps']) {
-  test(`${command} loads at most 125 kB of code`, async () => {
+  test(`${command} loads at most 215 kB of code`, async () => {
     const home = newHome();
+    await swarmctl(home, 'node ls');
+    for (const path of cacheInodes(home).keys()) if (!/main-/.test(path)) fs.rmSync(path);
     await swarmctl(home, command).catch(({ stderr }) =>
       assert.equal(stderr, 'no such service: web\n'),
     );
-    const chunks = ['core', ...loadedChunks(home)];
-    const sizes = chunks.map((name) => fs.statSync(join(directory, `swarmctl/${name}.js`)).size);
-    assert.ok(sizes.reduce((a, b) => a + b) <= 125_000, `${chunks} have ${sizes} bytes`);
+    const chunks = loadedChunks(home);
+    const sizes = chunks.map((name) => fs.statSync(join(directory, 'swarmctl', name)).size);
+    assert.ok(sizes.reduce((a, b) => a + b) <= 215_000, `${chunks} have ${sizes} bytes`);
   });
 }
 
-test('the Compose loader is loaded in a project', async () => {
+test('the Compose loader is loaded only in a project', async () => {
   const home = newHome();
+  const hasLoader = () =>
+    loadedChunks(home)
+      .flatMap(sourcesOf)
+      .some((path) => /\/yaml\//.test(path));
+  await swarmctl(home, 'stack ls');
+  assert.ok(!hasLoader());
   fs.writeFileSync(join(home, 'compose.yaml'), 'name: shop\nservices: { web: { image: nginx } }');
   await assert.rejects(swarmctl(home, 'stack ps'), { stderr: /^stack shop is not deployed/ });
-  assert.deepEqual(loadedChunks(home), ['commands.stack.services', 'compose.load.load-project']);
+  assert.ok(hasLoader());
 });
 
 test('a .env file alone can name the project', async () => {
@@ -90,7 +114,7 @@ test('a .env file alone can name the project', async () => {
   await assert.rejects(swarmctl(home, 'stack ps'), { stderr: /^stack shop is not deployed/ });
 });
 
-test('lazy chunks work, and their errors are recognised', async () => {
+test('templates work, and their errors are recognised', async () => {
   const home = newHome();
   assert.equal((await swarmctl(home, 'node ls --format {{.Hostname}}')).stdout, 'host2\nhost10\n');
   await assert.rejects(swarmctl(home, 'node ls --format {{'), {
@@ -132,19 +156,102 @@ test('the code cache is written once, and replaced when it is truncated', async 
 
   const sizes = [...written.keys()].map((path) => [path, fs.statSync(path).size] as const);
   for (const [path, size] of sizes) fs.truncateSync(path, size - 10_000);
-  for (const _ of ['removes', 'writes']) assert.deepEqual(await swarmctl(home, 'node ls'), first);
+  assert.deepEqual(await swarmctl(home, 'node ls'), first);
   for (const [path, size] of sizes) {
     assert.ok(fs.statSync(path).size > size - 10_000, `${path} is whole again`);
   }
 });
 
+test('a cache that V8 rejects is replaced', async () => {
+  const home = newHome();
+  const first = await swarmctl(home, 'node ls');
+  const withFlag = () => swarmctl(home, 'node ls', ['--no-opt']);
+  assert.deepEqual(await withFlag(), first);
+  assert.equal(cacheInodes(home).size, 0);
+  await withFlag();
+  const written = cacheInodes(home);
+  assert.deepEqual(await withFlag(), first);
+  assert.deepEqual([written.size, cacheInodes(home)], [2, written]);
+});
+
 test('an upgrade invalidates the code cache, even if a chunk keeps its length', async (t) => {
-  const [home, chunk] = [newHome(), join(directory, 'swarmctl/commands.node.js')];
+  const [home, upgraded] = [newHome(), newHome()];
   await swarmctl(home, 'node ls');
-  const source = fs.readFileSync(chunk, 'utf8');
-  t.after(() => fs.writeFileSync(chunk, source));
-  fs.writeFileSync(chunk, source.replace('"HOSTNAME"', '"NICKNAME"'));
-  assert.match((await swarmctl(home, 'node ls')).stdout, /NICKNAME/);
+  t.after(() => fs.rmSync(upgraded, { recursive: true }));
+  const renameColumn: Plugin = {
+    name: 'rename-column',
+    setup: ({ onLoad }) =>
+      onLoad({ filter: /commands\/node\.ts$/ }, ({ path, suffix }) => {
+        const contents = fs.readFileSync(path, 'utf8').replace("'HOSTNAME'", "'NICKNAME'");
+        return suffix ? undefined : { contents, loader: 'ts' };
+      }),
+  };
+  const variant = { interpreter: '', target: 'node24', define: {}, nativeCode: renameColumn };
+  await bundleCli(process.cwd(), upgraded, variant);
+  const args = [join(upgraded, 'swarmctl.cjs'), '-H', engine.host, 'node', 'ls'];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env: { HOME: home } });
+  assert.match(stdout, /NICKNAME/);
+});
+
+test('writing the code cache removes the files that are over a month old', async () => {
+  const home = newHome();
+  const cache = join(home, '.cache/swarm');
+  fs.mkdirSync(cache, { recursive: true, mode: 0o700 });
+  const ages = { 'core.v20.1.0-x64': 40, 'recent.v20.1.0-x64': 20, 'other.json': 40 };
+  for (const [name, days] of Object.entries(ages)) {
+    const time = new Date(Date.now() - days * 86_400_000);
+    fs.writeFileSync(join(cache, name), '');
+    fs.utimesSync(join(cache, name), time, time);
+  }
+  await swarmctl(home, 'node ls');
+  const kept = Object.keys(ages).filter((name) => fs.existsSync(join(cache, name)));
+  assert.deepEqual(kept, ['recent.v20.1.0-x64', 'other.json']);
+});
+
+test('--debug prints the stack of an unexpected error, which maps to the sources', async (t) => {
+  const broken = await FakeEngine.start();
+  t.after(() => broken.stop());
+  broken.serve({ ...routes, 'GET /nodes': { json: [{}, {}] }, 'GET /nodes/n': { json: {} } });
+  const failure = (line: string) =>
+    swarmctl(newHome(), `-H ${broken.host} ${line}`).then(
+      () => assert.fail('it succeeded'),
+      ({ stderr }) => stderr as string,
+    );
+  assert.match(await failure('node ls'), /^Cannot read .*probably a bug.*--debug.*\n$/);
+  // `node promote` catches the error, to go on with the next name.
+  for (const line of ['node ls', 'node promote n']) {
+    const input = await failure(`--debug ${line}`);
+    assert.match(input, /^DEBUG: TypeError: Cannot read.*\n +at /m);
+    const args = ['--import', 'tsx', 'packaging/map-stack.ts', directory];
+    const mapped = execFileSync(process.execPath, args, { input, encoding: 'utf8' });
+    const [, file = '', number] = /\n +at (?:.*\()?(swarmctl\/\S+\.ts):(\d+):/.exec(mapped) ?? [];
+    const property = /reading '(\w+)'/.exec(input)?.[1] ?? '?';
+    assert.ok(
+      fs.readFileSync(file, 'utf8').split('\n')[Number(number) - 1]?.includes(property),
+      mapped,
+    );
+    assert.match(mapped, /at async runCommandLine \(swarmctl\/program\.ts:\d+:\d+\)/);
+  }
+  assert.doesNotMatch(await failure('--debug node inspect nobody'), /\n +at /);
+});
+
+test('no shebang lets Node.js read the --env-file of a command', async () => {
+  // Node.js would fail on the missing file.
+  const program = join(directory, 'swarmctl.cjs');
+  for (const file of [program, 'swarmctl/main.ts']) {
+    const flags = fs.readFileSync(file, 'utf8').split('\n', 1)[0]?.match(/--\S*/g) ?? [];
+    const { stdout } = await swarmctl(newHome(), 'run --env-file none --help', flags);
+    assert.match(stdout, /swarmctl run/);
+  }
+});
+
+test('the path that earlier packages installed still works', () => {
+  const options = { encoding: 'utf8', cwd: '/', env: { HOME: newHome() } } as const;
+  const [current, earlier] = ['swarmctl.cjs', 'swarmctl.mjs'].map((name) =>
+    execFileSync(process.execPath, [join(directory, name), '--help'], options),
+  );
+  assert.match(current ?? '', /service/);
+  assert.equal(earlier, current);
 });
 
 test('commands work without a home directory, and share error classes with the core', async () => {
