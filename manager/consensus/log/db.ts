@@ -1,5 +1,7 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, open, readdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { Level } from 'level';
+import { errorCode, ignoreMissing } from '../../../common/base/system-errors.ts';
 import { checkLevelFiles } from '../../../common/system/storage/level-files.ts';
 import { WriteMark } from '../../../common/system/storage/write-mark.ts';
 
@@ -48,7 +50,11 @@ export function levelLogDb(dir: string): LogDb {
   let db!: Level<string, Buffer>;
   return {
     async open() {
-      await mkdir(dir, { recursive: true, mode: 0o700 });
+      await mkdir(dirname(dir), { recursive: true, mode: 0o700 });
+      // With `recursive`, a full disk would be reported as ENOENT.
+      await mkdir(dir, { mode: 0o700 }).catch((error: unknown) => {
+        if (errorCode(error) !== 'EEXIST') throw error;
+      });
       await checkLevelFiles(dir);
       db = new Level(dir, {
         valueEncoding: 'buffer',
@@ -77,10 +83,27 @@ export function levelLogDb(dir: string): LogDb {
     },
     keys: (range) => db.keys(range ?? OWN_KEYS).all(),
     entries: (range) => db.iterator(range),
-    compact() {
+    async compact() {
+      const old = await logFiles(dir);
       // LevelDB has `compactRange`, but the generic `level` interface does not.
       const native = db as unknown as { compactRange(start: string, end: string): Promise<void> };
-      return native.compactRange('', OWN_KEYS.lt);
+      await native.compactRange('', OWN_KEYS.lt);
+      // `compactRange` hides errors. The next write reports them, unless no new log file was created.
+      await this.batch([], { sync: true });
+      if ((await logFiles(dir)).some((name) => old.includes(name)))
+        throw new Error(`${dir} could not be compacted: its disk may be full`);
     },
   };
+}
+
+/** Makes the unsynced writes durable without LevelDB, which may refuse all calls after a failed one. */
+export async function syncLevelLogs(dir: string): Promise<void> {
+  for (const name of await logFiles(dir)) {
+    const file = await open(join(dir, name)).catch(ignoreMissing);
+    await file?.datasync().finally(() => file.close());
+  }
+}
+
+async function logFiles(dir: string): Promise<string[]> {
+  return (await readdir(dir)).filter((name) => name.endsWith('.log'));
 }

@@ -113,16 +113,17 @@ export class LogDisk {
     await this.#db.batch(ops, { sync: write.sync });
   }
 
-  /** Deletes the packs that have no entry above `index`. */
+  /** Deletes the packs that have no entry above `index`. Must not run concurrently with `write`. */
   async compact(index: number): Promise<void> {
     const keep = this.#packs.findIndex((pack) => pack.last > index);
     const dropped = keep < 0 ? this.#packs : this.#packs.slice(0, keep);
     if (dropped.length === 0) return;
-    this.#packs = this.#packs.slice(dropped.length);
     await this.#db.batch(
       dropped.map((pack) => del(pack.first)),
       { sync: false },
     );
+    // Only now: the log stays in use if a full disk refuses the batch.
+    this.#packs = this.#packs.slice(dropped.length);
   }
 
   /**

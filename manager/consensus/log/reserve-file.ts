@@ -1,6 +1,8 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { errorMessage } from '../../../common/base/errors.ts';
 import { decodeRecord, encodeRecord } from '../../../common/system/storage/checksum.ts';
+import { isOutOfSpace } from '../../../common/system/storage/damage.ts';
 import type { LogOp } from './db.ts';
 
 const LENGTH_BYTES = 4;
@@ -26,6 +28,8 @@ export class ReserveFile {
   static async open(path: string): Promise<ReserveFile> {
     const file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     try {
+      // The last process may have died before a sync, and `clear` relies on the order of its writes.
+      await file.datasync();
       const content = await file.readFile();
       const reserve = new ReserveFile(file, content.length);
       reserve.#parse(content);
@@ -43,18 +47,23 @@ export class ReserveFile {
     return this.#batches;
   }
 
-  get size(): number {
-    return this.#size;
-  }
-
   get usedShare(): number {
     return this.#used / (this.#size || 1);
   }
 
+  /**
+   * Takes at most half of the free space: the node's other databases may have yet to open. Writing
+   * measures that space, because `statfs` does not say how many blocks root may use on ext4.
+   */
   async grow(size: number): Promise<void> {
     if (size <= this.#size) return;
-    await this.#write(Buffer.alloc(size - this.#size), this.#size);
-    this.#size = size;
+    await this.#write(Buffer.alloc(2 * (size - this.#size)), this.#size).catch((error: unknown) => {
+      if (!isOutOfSpace(errorMessage(error))) throw error;
+    });
+    const half = Math.floor((this.#size + (await this.#file.stat()).size) / 2);
+    await this.#file.truncate(half);
+    await this.#file.datasync();
+    this.#size = half;
   }
 
   /** Frees the part that holds no batch. */

@@ -3,11 +3,19 @@ import { join } from 'node:path';
 import type { Clock, Timer } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { errorMessage } from '../../../common/base/errors.ts';
+import { errorCode } from '../../../common/base/system-errors.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import { isOutOfSpace } from '../../../common/system/storage/damage.ts';
 import { hasDiskSpace } from '../../../common/system/storage/free-space.ts';
-import { type KeyRange, type LogDb, type LogOp, levelLogDb, type OpenLogDb } from './db.ts';
+import {
+  type KeyRange,
+  type LogDb,
+  type LogOp,
+  levelLogDb,
+  type OpenLogDb,
+  syncLevelLogs,
+} from './db.ts';
 import { ReserveFile } from './reserve-file.ts';
 
 /** The reserve's size on a small file system. */
@@ -39,8 +47,8 @@ export interface ReservedLogDbComponents {
  * once there is space. Freeing a reserve would not do, since the writer that filled the disk takes
  * freed blocks at once.
  *
- * Invariant: the database gets no other write while the reserve holds a batch. Reads do not see the
- * reserve: after `open` only snapshot chunks are read, and `put` never stores one there.
+ * Invariant: the database gets no other write while the reserve holds a batch. `keys` and `entries`
+ * do not see the reserve, and `put` never writes to it.
  */
 export class ReservedLogDb implements LogDb {
   readonly #components: ReservedLogDbComponents;
@@ -63,7 +71,8 @@ export class ReservedLogDb implements LogDb {
       await this.#open();
     } catch (error) {
       if (!isOutOfSpace(errorMessage((error as Error).cause ?? error))) throw error;
-      const reserve = await ReserveFile.open(this.#reservePath);
+      // A new log has no reserve.
+      const reserve = await ReserveFile.open(this.#reservePath).catch(() => Promise.reject(error));
       await reserve.shrink().finally(() => reserve.close());
       this.#db = (this.#components.openInner ?? levelLogDb)(this.#dir);
       await this.#open();
@@ -80,8 +89,13 @@ export class ReservedLogDb implements LogDb {
     });
   }
 
+  /** Sees the reserve, or a key rotation could write an outdated value back after the replay. */
   get(key: string): Promise<Buffer | undefined> {
-    return this.#read(() => this.#db.get(key));
+    return this.#read(async () => {
+      const last = this.#reserve?.batches.flat().findLast((op) => op.key === key);
+      if (!last) return this.#db.get(key);
+      return last.type === 'put' ? last.value : undefined;
+    });
   }
 
   keys(range?: KeyRange): Promise<string[]> {
@@ -105,7 +119,10 @@ export class ReservedLogDb implements LogDb {
       try {
         await this.#write(() => this.#db.batch(ops, options));
       } catch (error) {
-        if (!this.#full || !(await this.#reserve?.append(ops))) throw error;
+        if (!this.#full || !this.#reserve) throw error;
+        // A power failure must not keep this batch and lose an earlier, unsynced one.
+        if (this.#reserve.batches.length === 0) await syncLevelLogs(this.#dir);
+        if (!(await this.#reserve.append(ops))) throw error;
         this.#report();
       }
     });
@@ -127,9 +144,13 @@ export class ReservedLogDb implements LogDb {
     }
   }
 
-  /** The database is reopened only while the disk is full. */
+  /** The database is reopened only while the disk is full, and stays closed if that fails. */
   #read<T>(read: () => Promise<T>): Promise<T> {
-    return this.#full ? this.#lock.run(read) : read();
+    const full = this.#full;
+    if (!full) return read();
+    return this.#lock.run(read).catch((error: unknown) => {
+      throw errorCode(error) === 'LEVEL_DATABASE_NOT_OPEN' ? full.error : error;
+    });
   }
 
   /** After a failed write, LevelDB could not read back what it appends next. */
@@ -181,11 +202,10 @@ export class ReservedLogDb implements LogDb {
     });
   }
 
-  /** Takes at most half of the free space: the node's other databases may have yet to open. */
   async #allocate(reserve: ReserveFile): Promise<void> {
-    const { bavail, blocks, bsize } = await statfs(this.#dir);
+    const { blocks, bsize } = await statfs(this.#dir);
     const wanted = Math.min(CLUSTER_LIMITS.raftReserve.max, blocks * bsize * RESERVE_SHARE);
-    await reserve.grow(Math.floor(Math.min(wanted, reserve.size + (bavail * bsize) / 2)));
+    await reserve.grow(Math.floor(wanted));
   }
 
   #report(): void {
