@@ -8,6 +8,12 @@ const TIMED_SHARE = 0.25;
 /** The disk operations of a whole life, of which points are chosen. */
 export class Catalogue {
   #counts: readonly (readonly [string, number])[] = [];
+  readonly #fixed: KillPoint[];
+
+  /** The `fixed` points are chosen first, in their order. */
+  constructor(...fixed: KillPoint[]) {
+    this.#fixed = fixed;
+  }
 
   get isEmpty(): boolean {
     return this.#counts.length === 0;
@@ -24,6 +30,7 @@ export class Catalogue {
    * to end at a time.
    */
   choose(random: Random): KillPoint | undefined {
+    if (this.#fixed.length > 0) return this.#fixed.shift();
     if (this.isEmpty || random.float() < TIMED_SHARE) return undefined;
     const [kind, count] = this.#draw(random);
     const stage = STAGES[randomInt(random, 0, STAGES.length - 1)] as KillPoint['stage'];

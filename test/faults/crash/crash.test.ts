@@ -7,29 +7,37 @@ import { freeAddr } from '../../support/loopback.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import { Catalogue } from './catalogue.ts';
 import { GroupLives } from './group-life.ts';
-import { KillPoints } from './kill-points.ts';
+import { type KillPoint, KillPoints } from './kill-points.ts';
 import { Ledger } from './ledger.ts';
 import { ManagerLives } from './manager-life.ts';
-import { losePower } from './power-loss.ts';
+import { PowerLoss } from './power-loss.ts';
 
-// `npm run check -- crash` has hundreds of them.
-const LIVES = 3;
+// `npm run check -- crash` draws hundreds.
+const MANAGER_POINTS: readonly KillPoint[] = [
+  { stage: 'during', kind: 'batch sync', nth: 15 },
+  { stage: 'after', kind: 'put sync', nth: 1 },
+];
+/** A member that lags may get all entries in one write. */
+const MEMBER_POINTS: readonly KillPoint[] = [
+  { stage: 'during', kind: 'batch sync', nth: 2 },
+  { stage: 'after', kind: 'batch sync', nth: 1 },
+];
 
 test('a manager that is killed at its disk operations has what it acknowledged', async (t) => {
-  const components = { random: seededRandom(3), catalogue: new Catalogue() };
+  const components = { random: seededRandom(3), catalogue: new Catalogue(...MANAGER_POINTS) };
   const init = { dir: join(await tempDir(t), 'node'), addr: await freeAddr() };
   const lives = new ManagerLives(components, init);
-  for (let i = 0; i < LIVES; i++) await lives.next();
+  for (const _ of MANAGER_POINTS) assert.ok((await lives.next()).killed);
   await lives.last();
   assert.ok(lives.acknowledged > 5);
 });
 
 test('one of three that is killed comes back as the one that it was', async (t) => {
-  const components = { random: seededRandom(4), catalogue: new Catalogue() };
+  const components = { random: seededRandom(4), catalogue: new Catalogue(...MEMBER_POINTS) };
   const init = { dir: join(await tempDir(t), 'node'), addr: await freeAddr() };
   const lives = await GroupLives.create(components, init);
   try {
-    for (let i = 0; i < LIVES; i++) await lives.next();
+    for (const _ of MEMBER_POINTS) assert.ok((await lives.next()).killed);
     await lives.last();
     assert.ok(lives.acknowledged > 50);
   } finally {
@@ -74,10 +82,12 @@ describe('what judges the lives', () => {
     const dir = join(await tempDir(t), 'log');
     mkdirSync(dir);
     const path = join(dir, '000003.log');
+    const power = new PowerLoss(`${dir}.synced`);
+    writeFileSync(path, 'synced');
+    power.synced(path);
     for (let seed = 0; seed < 50; seed++) {
       writeFileSync(path, 'synced, and the rest');
-      const before = { synced: new Map([['000003.log', 6]]), mark: undefined };
-      losePower(dir, before, seededRandom(seed));
+      power.apply(dir, undefined, seededRandom(seed));
       assert.equal(readFileSync(path).toString('latin1').slice(0, 6), 'synced');
     }
   });

@@ -1,17 +1,19 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSwarmError } from '../../../common/base/errors.ts';
 import { type Random, randomInt } from '../../../common/base/random.ts';
 import { TestCluster, TestManager, until } from '../../unit/manager/consensus/harness.ts';
+import { Ballast } from './ballast.ts';
 import type { Catalogue } from './catalogue.ts';
 import { runToEnd } from './child.ts';
 import { type Line, readJournal } from './journal.ts';
-import type { KillPoint } from './kill-points.ts';
+import { describePoint } from './kill-points.ts';
 import { Ledger } from './ledger.ts';
-import type { Life } from './manager-life.ts';
-import { losePower } from './power-loss.ts';
-import type { MemberTask } from './tasks.ts';
+import type { Life, LivesInit } from './manager-life.ts';
+import { drawOutage } from './outage.ts';
+import { PowerLoss, readMark } from './power-loss.ts';
+import type { LifeTask, MemberTask } from './tasks.ts';
 
 const CHILD = join(import.meta.dirname, `member-child${extname(import.meta.filename)}`);
 const NODE_ID = 'victim';
@@ -32,14 +34,13 @@ const REPLACED_EVERY = 12;
  */
 export class GroupLives {
   readonly #dir: string;
+  readonly #smallDisk: string | undefined;
   readonly #host: string;
   readonly #port: number;
   readonly #random: Random;
   readonly #catalogue: Catalogue;
   readonly #cluster: TestCluster;
   readonly #ledger = new Ledger();
-  /** In all lives since it has this log. */
-  readonly #synced = new Map<string, number>();
   #lives = 0;
   #lines = 0;
   #writes = 0;
@@ -49,20 +50,21 @@ export class GroupLives {
 
   static async create(
     components: { readonly random: Random; readonly catalogue: Catalogue },
-    init: { dir: string; addr: string },
+    init: LivesInit,
   ): Promise<GroupLives> {
     return new GroupLives(components, init, await TestCluster.create(2, INIT));
   }
 
   private constructor(
     components: { readonly random: Random; readonly catalogue: Catalogue },
-    init: { dir: string; addr: string },
+    init: LivesInit,
     cluster: TestCluster,
   ) {
     const [host, port] = init.addr.split(':') as [string, string];
     this.#random = components.random;
     this.#catalogue = components.catalogue;
     this.#dir = init.dir;
+    this.#smallDisk = init.smallDisk;
     this.#host = host;
     this.#port = Number(port);
     this.#cluster = cluster;
@@ -80,20 +82,22 @@ export class GroupLives {
     const point = this.#catalogue.choose(this.#random);
     const isTimed = point === undefined && !this.#catalogue.isEmpty;
     const lifeMs = isTimed ? randomInt(this.#random, LIFE_MS.low, LIFE_MS.high) : 0;
-    const mark = existsSync(`${this.#log}.mark`) ? readFileSync(`${this.#log}.mark`) : undefined;
-    const lines = await this.#live({ point, lifeMs });
+    const outage = this.#smallDisk ? drawOutage(this.#smallDisk, this.#random) : undefined;
+    const mark = readMark(this.#log);
+    const lines = await this.#live({ point, lifeMs, outage });
     const ended = lines.some(({ type }) => type === 'end');
-    const how = point ? `${point.stage} ${point.kind} #${point.nth}` : `after ${lifeMs} ms`;
+    const how = point ? describePoint(point) : `after ${lifeMs} ms`;
     const end = ended ? 'end of work' : how;
     if (!existsSync(this.#log) || this.#random.float() >= POWER_LOSS_SHARE) {
       return { end, killed: !ended };
     }
-    const lost = losePower(this.#log, { synced: this.#synced, mark }, this.#random);
+    const lost = new PowerLoss(this.#synced).strike(this.#log, mark, this.#random);
     return { end: `${end}, power lost: ${lost}`, killed: !ended };
   }
 
   /** Lives to the end of its work, when all three have the same. */
   async last(): Promise<void> {
+    if (this.#smallDisk) new Ballast(this.#smallDisk).free();
     const lines = await this.#live({ point: undefined, lifeMs: 0 });
     if (!lines.some(({ type }) => type === 'end')) throw new Error('its last life was cut short');
     // One of them may still be about to apply the end.
@@ -109,7 +113,7 @@ export class GroupLives {
     return this.#cluster.stop();
   }
 
-  async #live(wanted: { point: KillPoint | undefined; lifeMs: number }): Promise<Line[]> {
+  async #live(wanted: Pick<LifeTask, 'point' | 'lifeMs' | 'outage'>): Promise<Line[]> {
     const rotates = this.#random.float() < ROTATES_SHARE;
     if (rotates) this.#key++;
     const untilText = `end-${this.#lives}-${this.#writes}`;
@@ -119,6 +123,7 @@ export class GroupLives {
       nodeId: NODE_ID,
       dir: this.#log,
       journal: join(this.#dir, 'journal'),
+      synced: this.#synced,
       host: this.#host,
       port: this.#port,
       firstName: 1_000 * this.#lives,
@@ -190,7 +195,11 @@ export class GroupLives {
   }
 
   get #log(): string {
-    return join(this.#dir, 'log');
+    return join(this.#smallDisk ?? this.#dir, 'log');
+  }
+
+  get #synced(): string {
+    return join(this.#dir, 'synced');
   }
 
   #leader(): TestManager | undefined {
@@ -204,7 +213,6 @@ export class GroupLives {
     for (const line of lines) {
       if (line.type === 'failed') throw new Error(line.error);
       if (line.type === 'up') this.#found = line.found;
-      if (line.type === 'synced') this.#synced.set(line.synced.file, line.synced.bytes);
       if (line.type === 'end') this.#catalogue.learn(line.counts);
       this.#ledger.take(line);
     }
@@ -228,10 +236,11 @@ export class GroupLives {
     const leader = await this.#cluster.leader();
     const known = leader.api.members().find(({ nodeId }) => nodeId === NODE_ID);
     if (known) await leader.api.removeMember(known.raftId);
+    if (this.#smallDisk) new Ballast(this.#smallDisk).free();
     rmSync(this.#log, { recursive: true, force: true });
     rmSync(`${this.#log}.mark`, { force: true });
     this.#found = [];
-    this.#synced.clear();
+    rmSync(this.#synced, { recursive: true, force: true });
     this.#join = await this.#admit(leader);
   }
 

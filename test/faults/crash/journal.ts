@@ -1,5 +1,5 @@
 import { openSync, readFileSync, writeSync } from 'node:fs';
-import type { Synced } from './watched-log-db.ts';
+import type { LogState } from './log-state.ts';
 
 /** What a process says before it dies. */
 export type Line =
@@ -11,7 +11,12 @@ export type Line =
   | { readonly type: 'done'; readonly name: string; readonly present: boolean }
   /** The managers have this unlock key from now on; its holder knows it. '' for none. */
   | { readonly type: 'key'; readonly unlockKey: string }
-  | { readonly type: 'synced'; readonly synced: Synced }
+  /** A step of a script begins, or has failed for lack of disk space. */
+  | { readonly type: 'step' | 'refused'; readonly at: number }
+  /** The log's state when it was opened, before a write, and after it. */
+  | { readonly type: 'found' | 'attempted' | 'acknowledged'; readonly state: LogState }
+  /** The log's encryption keys from now on. */
+  | { readonly type: 'keys'; readonly keys: readonly number[] }
   /** The end of the work, with how often each kind of disk operation was begun. */
   | { readonly type: 'end'; readonly counts: readonly (readonly [string, number])[] }
   | { readonly type: 'failed'; readonly error: string };

@@ -2,17 +2,21 @@ import fsp, { type FileHandle } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename } from 'node:path';
 
-/** Before the operation begins, while it is under way, or when it is done and nobody knows yet. */
+/** Before the operation begins, while it is under way, or when it has succeeded or failed and nobody knows yet. */
 export type Stage = 'before' | 'during' | 'after';
 export const STAGES: readonly Stage[] = ['before', 'during', 'after'];
 
 /** One moment in the life of a process: the `nth` operation of a kind, in its order. */
 export interface KillPoint {
-  /** Such as `batch sync` or `rename keys.json`. */
-  readonly kind: string;
+  /** Such as `batch sync` or `rename keys.json`. Without it, all operations count. */
+  readonly kind?: string;
   readonly stage: Stage;
   /** From 1. */
   readonly nth: number;
+}
+
+export function describePoint({ stage, kind = 'operation', nth }: KillPoint): string {
+  return `${stage} ${kind} #${nth}`;
 }
 
 /**
@@ -23,43 +27,46 @@ export class KillPoints {
   /** How often each kind of operation was begun. */
   readonly counts = new Map<string, number>();
   readonly #wanted: KillPoint | undefined;
-  /** Called with the kind of each operation before it begins. */
-  onBegin: (kind: string) => void = () => {};
+  #matches = 0;
+  /** Prefixes the kinds from now on, so that a point can name a step of a script. */
+  phase = '';
+  /** Called before each operation begins. */
+  onBegin: ((name: string) => void) | undefined;
 
   constructor(wanted: KillPoint | undefined) {
     this.#wanted = wanted;
   }
 
-  async around<T>(kind: string, operation: () => Promise<T>): Promise<T> {
-    this.onBegin(kind);
-    const nth = (this.counts.get(kind) ?? 0) + 1;
-    this.counts.set(kind, nth);
-    const isIt = this.#wanted?.kind === kind && this.#wanted.nth === nth;
+  async around<T>(name: string, operation: () => Promise<T>): Promise<T> {
+    this.onBegin?.(name);
+    const kind = this.phase + name;
+    this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
+    const isIt = (this.#wanted?.kind ?? kind) === kind && ++this.#matches === this.#wanted?.nth;
     const stage = this.#wanted?.stage;
     if (isIt && stage === 'before') die();
     const running = operation();
     if (isIt && stage === 'during') die();
-    const result = await running;
-    if (isIt && stage === 'after') die();
-    return result;
+    return running.finally(() => isIt && stage === 'after' && die());
   }
 
   /** Has every file that is written, synced, renamed or removed from here on go through `around`. */
-  watchFiles(): void {
+  watchFiles(onSynced: (path: string) => void): void {
     const { open, rename, rm } = fsp;
     fsp.rename = (from, to) => this.around(`rename ${nameOf(to)}`, () => rename(from, to));
     fsp.rm = (path, options) => this.around(`remove ${nameOf(path)}`, () => rm(path, options));
     fsp.open = async (path, ...rest) => {
       const opened = await this.around(`open ${nameOf(path)}`, () => open(path, ...rest));
-      return this.#watched(opened, nameOf(path));
+      return this.#watched(opened, nameOf(path), () => onSynced(String(path)));
     };
     syncBuiltinESMExports();
   }
 
-  #watched(file: FileHandle, name: string): FileHandle {
-    const { writeFile, sync, write } = file;
+  #watched(file: FileHandle, name: string, onSynced: () => void): FileHandle {
+    const { writeFile, sync, datasync, truncate, write } = file;
     file.writeFile = (...args) => this.around(`write ${name}`, () => writeFile.apply(file, args));
-    file.sync = () => this.around(`sync ${name}`, () => sync.call(file));
+    file.sync = () => this.around(`sync ${name}`, () => sync.call(file).then(onSynced));
+    file.datasync = () => this.around(`sync ${name}`, () => datasync.call(file).then(onSynced));
+    file.truncate = (size) => this.around(`truncate ${name}`, () => truncate.call(file, size));
     file.write = ((...args: Parameters<typeof write>) =>
       this.around(`write ${name}`, () => write.apply(file, args))) as typeof write;
     return file;
@@ -72,7 +79,9 @@ function die(): never {
   throw new Error('not reached');
 }
 
-/** Of a file that is written under another name first, the one that it is for. */
+/** The name without what differs between runs: a temporary file's suffix, and LevelDB's numbers. */
 function nameOf(path: unknown): string {
-  return basename(String(path)).replace(/^\.(.+)\.[0-9a-f]{12}$/, '$1');
+  return basename(String(path))
+    .replace(/^\.(.+)\.[0-9a-f]{12}$/, '$1')
+    .replace(/^\d+\./, 'N.');
 }

@@ -9,7 +9,6 @@ import { isSwarmError } from '../../../common/base/errors.ts';
 import { systemRandom } from '../../../common/base/random.ts';
 import { silentLogger } from '../../../common/log/logger.ts';
 import { formatUnlockKey, unlockKeyOf } from '../../../manager/access/ca/index.ts';
-import { Consensus } from '../../../manager/consensus/index.ts';
 import {
   Manager,
   type ManagerMode,
@@ -71,10 +70,8 @@ async function open(): Promise<Manager> {
         subnetSize: 0,
         dataPathPort: 0,
       };
-  const { openLogDb } = life;
-  const openLog: typeof Consensus.open = (own, init) => Consensus.open({ ...own, openLogDb }, init);
   return new Manager(
-    { ...components, securityConfig, keys: opened?.keys, openLog },
+    { ...components, securityConfig, keys: opened?.keys },
     { stateDir, listenAddr: task.addr, advertiseAddr: task.addr, mode },
   );
 }
@@ -128,9 +125,14 @@ async function work(manager: Manager, present: Set<string>, first: number): Prom
   const writer = async () => {
     while (next < last) {
       const n = next++;
-      if (n % 9 === 4) await changeLock(manager, n);
-      else if (n % 3 === 1) await remove(manager, present);
-      else await create(manager, `c${n}`, present);
+      try {
+        if (n % 9 === 4) await changeLock(manager, n);
+        else if (n % 3 === 1) await remove(manager, present);
+        else await create(manager, `c${n}`, present);
+      } catch (error) {
+        // On a full disk, only removals are accepted.
+        if (!task.outage || !isSwarmError(error, 'SWM_RESOURCE_EXHAUSTED')) throw error;
+      }
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));

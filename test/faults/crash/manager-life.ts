@@ -1,19 +1,28 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { type Random, randomInt } from '../../../common/base/random.ts';
+import { Ballast } from './ballast.ts';
 import type { Catalogue } from './catalogue.ts';
 import { runToEnd } from './child.ts';
 import { type Line, readJournal } from './journal.ts';
-import type { KillPoint } from './kill-points.ts';
+import { describePoint } from './kill-points.ts';
 import { Ledger } from './ledger.ts';
-import { losePower } from './power-loss.ts';
-import type { ManagerTask } from './tasks.ts';
+import { drawOutage } from './outage.ts';
+import { PowerLoss, readMark } from './power-loss.ts';
+import type { LifeTask, ManagerTask } from './tasks.ts';
 
 /** Beside this file, and compiled or not as this is. */
 const CHILD = join(import.meta.dirname, `manager-child${extname(import.meta.filename)}`);
 const OPERATIONS = 25;
 const LIFE_MS = { low: 1, high: 900 };
 const POWER_LOSS_SHARE = 0.35;
+
+export interface LivesInit {
+  readonly dir: string;
+  readonly addr: string;
+  /** The root of a `SmallDisk` for the manager's state. It fills in each life. */
+  readonly smallDisk?: string | undefined;
+}
 
 export interface Life {
   /** What ended it, for people. */
@@ -28,11 +37,10 @@ export interface Life {
  */
 export class ManagerLives {
   readonly #dir: string;
+  readonly #smallDisk: string | undefined;
   readonly #addr: string;
   readonly #random: Random;
   #ledger = new Ledger();
-  /** In all lives: a file may be older than the one that was just ended. */
-  readonly #synced = new Map<string, number>();
   #lines = 0;
   #operations = 0;
   #isNew = true;
@@ -40,11 +48,12 @@ export class ManagerLives {
 
   constructor(
     components: { readonly random: Random; readonly catalogue: Catalogue },
-    init: { dir: string; addr: string },
+    init: LivesInit,
   ) {
     this.#random = components.random;
     this.#catalogue = components.catalogue;
     this.#dir = init.dir;
+    this.#smallDisk = init.smallDisk;
     this.#addr = init.addr;
     mkdirSync(this.#dir, { recursive: true });
   }
@@ -58,27 +67,26 @@ export class ManagerLives {
     const point = this.#catalogue.choose(this.#random);
     const isTimed = point === undefined && !this.#catalogue.isEmpty;
     const lifeMs = isTimed ? randomInt(this.#random, LIFE_MS.low, LIFE_MS.high) : 0;
-    const mark = this.#mark();
-    const lines = await this.#live({ point, lifeMs });
-    for (const line of lines) {
-      if (line.type === 'synced') this.#synced.set(line.synced.file, line.synced.bytes);
-    }
+    const outage = this.#smallDisk ? drawOutage(this.#smallDisk, this.#random) : undefined;
+    const mark = readMark(this.#logDir());
+    const lines = await this.#live({ point, lifeMs, outage });
     const ended = lines.some(({ type }) => type === 'end');
-    const how = point ? `${point.stage} ${point.kind} #${point.nth}` : `after ${lifeMs} ms`;
-    const before = { synced: this.#synced, mark };
-    return { end: this.#afterwards(ended ? 'end of work' : how, before), killed: !ended };
+    const how = point ? describePoint(point) : `after ${lifeMs} ms`;
+    return { end: this.#afterwards(ended ? 'end of work' : how, mark), killed: !ended };
   }
 
   /** A life that is not killed before its work is done: everything must be there. */
   async last(): Promise<void> {
+    if (this.#smallDisk) new Ballast(this.#smallDisk).free();
     await this.#live({ point: undefined, lifeMs: 0 });
   }
 
-  async #live(wanted: { point: KillPoint | undefined; lifeMs: number }): Promise<Line[]> {
+  async #live(wanted: Pick<LifeTask, 'point' | 'lifeMs' | 'outage'>): Promise<Line[]> {
     const task: ManagerTask = {
       ...wanted,
-      stateDir: join(this.#dir, 'state'),
+      stateDir: this.#stateDir(),
       journal: join(this.#dir, 'journal'),
+      synced: join(this.#dir, 'synced'),
       addr: this.#addr,
       isNew: this.#isNew,
       operations: OPERATIONS,
@@ -108,27 +116,27 @@ export class ManagerLives {
   }
 
   #wipe(): void {
+    rmSync(this.#stateDir(), { recursive: true, force: true });
     rmSync(this.#dir, { recursive: true });
     mkdirSync(this.#dir, { recursive: true });
-    this.#synced.clear();
     this.#lines = 0;
   }
 
-  #afterwards(how: string, before: Parameters<typeof losePower>[1]): string {
+  #afterwards(how: string, mark: Buffer | undefined): string {
     const dir = this.#logDir();
     if (!existsSync(dir) || this.#random.float() >= POWER_LOSS_SHARE) return how;
-    return `${how}, power lost: ${losePower(dir, before, this.#random)}`;
+    const lost = new PowerLoss(join(this.#dir, 'synced')).strike(dir, mark, this.#random);
+    return `${how}, power lost: ${lost}`;
   }
 
   /** Nothing runs between two lives. */
   async stop(): Promise<void> {}
 
-  #mark(): Buffer | undefined {
-    const path = `${this.#logDir()}.mark`;
-    return existsSync(path) ? readFileSync(path) : undefined;
+  #stateDir(): string {
+    return join(this.#smallDisk ?? this.#dir, 'state');
   }
 
   #logDir(): string {
-    return join(this.#dir, 'state', 'raft', 'log');
+    return join(this.#stateDir(), 'raft', 'log');
   }
 }

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isSwarmError } from '../../../common/base/errors.ts';
 import { keyRing, TestManager, until } from '../../unit/manager/consensus/harness.ts';
+import { isFullDisk } from './ballast.ts';
 import { ChildLife } from './child-life.ts';
 import type { MemberTask } from './tasks.ts';
 
@@ -19,14 +20,20 @@ async function live(): Promise<void> {
   const manager = new TestManager(task.nodeId, task.dir, task.host, task.port);
   manager.machine.padding = task.init.padding;
   const { keys, rotates, ...init } = task.init;
-  await manager.start(init, keyRing(...keys), life.openLogDb);
+  await manager.start(init, keyRing(...keys));
   life.announce(manager.machine.texts);
-  const isOver = () => manager.removed > 0 || manager.machine.texts.includes(task.untilText);
+  const hasEnded = () => manager.removed > 0 || manager.failures.length > 0;
+  const isOver = () => hasEnded() || manager.machine.texts.includes(task.untilText);
   const leading = lead(manager, isOver);
   // In the midst of everything else, as when managers are locked.
-  if (rotates) await manager.api.rotateKeys();
+  if (rotates) {
+    await manager.api.rotateKeys().catch((error: unknown) => {
+      if (!task.outage || !isFullDisk(error)) throw error;
+    });
+  }
   await until(isOver, `it has seen ${task.untilText}`);
   await leading;
+  await until(() => hasEnded() || !manager.api.reserveUse, 'the reserve is replayed');
   if (manager.failures[0]) throw manager.failures[0];
 }
 

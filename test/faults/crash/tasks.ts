@@ -1,14 +1,19 @@
 import type { SnapshotPolicy } from '../../../manager/consensus/index.ts';
 import type { BootInit } from '../../../manager/consensus/log/boot.ts';
 import type { KillPoint } from './kill-points.ts';
+import type { Outage } from './outage.ts';
+import type { Step } from './scripts.ts';
 
 /** What one life of a child is to do; handed over as a JSON file. */
 export interface LifeTask {
   readonly journal: string;
+  /** The directory of its `PowerLoss`. */
+  readonly synced: string;
   /** The disk operation at which it is killed. */
   readonly point?: KillPoint | undefined;
   /** Or it is killed so long after it is up; 0 for never. */
   readonly lifeMs: number;
+  readonly outage?: Outage | undefined;
 }
 
 /** For the only manager of a cluster. */
@@ -20,6 +25,17 @@ export interface ManagerTask extends LifeTask {
   /** How many operations it tries, and the number of the first. */
   readonly operations: number;
   readonly firstName: number;
+}
+
+/** For a log that follows a script. */
+export interface LogTask extends LifeTask {
+  /** Of the `SmallDisk`. */
+  readonly root: string;
+  readonly dir: string;
+  readonly steps: readonly Step[];
+  readonly firstStep: number;
+  /** The newest first. */
+  readonly keys: readonly number[];
 }
 
 /** For a member of a group of three. */
