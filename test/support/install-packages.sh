@@ -18,7 +18,8 @@ BENCH=(/usr/bin/time:time iperf3:iperf3 wrk:wrk chromium:chromium rsync:rsync)
 TESTS=(ssh:openssh-client git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
   /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase
   "$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
-  /usr/bin/docker-compose:docker-compose chromium:chromium certutil:libnss3-tools mke2fs:e2fsprogs)
+  /usr/bin/docker-compose:docker-compose chromium:chromium certutil:libnss3-tools mke2fs:e2fsprogs
+  xfs_io:xfsprogs)
 [ "$(uname -m)" != x86_64 ] || TESTS+=(qemu-system-x86_64:qemu-system-x86)
 # The engine loads a profile where the kernel has AppArmor.
 ! grep -qs Y /sys/module/apparmor/parameters/enabled || LAB+=(apparmor_parser:apparmor)
