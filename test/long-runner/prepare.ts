@@ -51,7 +51,7 @@ export async function prepare(files: readonly string[]): Promise<void> {
   const sources = files.map((file) => readFileSync(file, 'utf8')).join();
   if (/\/(bare-hosts|provisioning)\.ts/.test(sources)) systemImage();
   if (/\/(quick-release|provisioning)\.ts/.test(sources)) quickRelease();
-  if (names.includes('second-week'))
+  if (names.some((name) => name.startsWith('second-week')))
     for (const name of ['django', 'nginx-server'] as const) fetchDebianImage(name);
   if (names.includes('cluster-upgrade')) releasePackage(LAST_RELEASE);
   if (names.includes('cluster-upgrade-faults')) releasePackage(RELEASE_0_2_0);

@@ -1,9 +1,7 @@
-// Mistakes in a deploy, and faults of the application. Each has its own service, so several run at once.
+// Mistakes in an update. Each has its own service, so several run at once.
 import { image } from '../lab.ts';
-import { assertExit, type Mishap, mishapSuite } from '../mishaps/suite.ts';
+import { type Mishap, mishapSuite } from '../mishaps/suite.ts';
 
-const WORKER = 'worker-1';
-const ON_WORKER = `--constraint node.hostname==${WORKER}`;
 const TYPO = `--image ${image('busybox')}:typo`;
 const SHORT_WAIT = '--update-listen-timeout 5s';
 const ROLLBACK = /service rollback/;
@@ -33,13 +31,6 @@ const MISHAPS: readonly Mishap[] = [
     fails:
       /previous version of web serves again.* web was rolled back\. Fix the cause and deploy again\. ?$/,
     outage: 'transient',
-  },
-  {
-    title: 'a server that has worked is told to quit',
-    given: `${ON_WORKER} -e 'BEFORE=httpd -p 80 -h /; until [ -e /quit ]; do sleep 0.2; done; exit'`,
-    apply: (web) => web.onContainer(WORKER, 'exec', 'touch /quit || true'),
-    outage: 'transient',
-    why: { cause: /exited with code 0/, advice: /^Look for the cause/, follow: async () => {} },
   },
   {
     title: 'a typo in the tag',
@@ -142,82 +133,6 @@ const MISHAPS: readonly Mishap[] = [
       follow: (web) =>
         web.update('--update-order start-first --constraint-rm node.hostname==wroker-1'),
     },
-  },
-  {
-    title: 'a first deploy reserves gigabytes for megabytes',
-    given: false,
-    apply: (web) => web.create('-d --reserve-memory 4096g'),
-    outage: 'lasting',
-    why: { cause: /memory/, advice: /--reserve-memory/ },
-  },
-  {
-    title: 'a first deploy publishes the wrong port, and still updates',
-    given: false,
-    async apply(web) {
-      assertExit(await web.create('-e LISTEN=3000'), { warns: /3000/ });
-      return web.update('--force');
-    },
-    warns: /3000/,
-    outage: 'lasting',
-    why: { cause: /3000/, advice: /--publish-add/ },
-  },
-  {
-    title: 'a first deploy lacks its bind source',
-    given: false,
-    apply: (web) => web.create(`-d ${ON_WORKER} --mount type=bind,src=/srv/site,dst=/d`),
-    outage: 'lasting',
-    why: {
-      cause: /srv\/site/,
-      advice: /Create the source/,
-      follow: (web) => web.sh(WORKER, 'mkdir /srv/site'),
-    },
-  },
-  {
-    title: 'the server dies, and its container stays up',
-    given: ON_WORKER,
-    apply: (web) => web.onContainer(WORKER, 'exec', 'killall httpd'),
-    outage: 'lasting',
-    why: { cause: /80/, advice: /service update --force/ },
-  },
-  {
-    title: 'a container is paused and forgotten',
-    given: ON_WORKER,
-    apply: (web) => web.onContainer(WORKER, 'pause'),
-    outage: 'lasting',
-    why: { cause: /paused/, advice: /service update --force/ },
-  },
-  {
-    title: 'a container is removed by hand',
-    given: ON_WORKER,
-    apply: (web) => web.onContainer(WORKER, 'rm -f'),
-    outage: 'transient',
-  },
-  {
-    title: 'a container without a restart policy is killed',
-    given: `${ON_WORKER} --restart-condition none`,
-    apply: (web) => web.onContainer(WORKER, 'kill'),
-    outage: 'lasting',
-    why: { cause: /allows no restart/, advice: /service update --force/ },
-  },
-  {
-    title: 'a node loses the label that a constraint needs',
-    async given(web) {
-      await web.swarmctl(`node update --label-add tier=web ${WORKER}`);
-      return web.create('--constraint node.labels.tier==web');
-    },
-    apply: (web) => web.swarmctl(`node update --label-rm tier ${WORKER}`),
-    outage: 'lasting',
-    why: {
-      cause: /tier==web/,
-      advice: /node update --label-add/,
-      follow: (web) => web.swarmctl(`node update --label-add tier=web ${WORKER}`),
-    },
-  },
-  {
-    title: 'a second service asks for the same port',
-    apply: (web) => web.swarmctl(`service create -p ${web.port}:80 ${image('whoami')}`),
-    fails: /already in use/,
-    outage: 'none',
   },
 ];
 

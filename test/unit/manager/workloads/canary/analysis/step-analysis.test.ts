@@ -230,7 +230,7 @@ test('restarts are compared per task', () => {
   );
 });
 
-// test/e2e/long/canary-statistics.test.ts measures the rates.
+// canary-statistics.long.test.ts measures the rates.
 test('good releases pass and bad ones fail amid incidents', () => {
   const good = [1, 10, 100].flatMap((rps) => runReleases(GOOD, rps, 10));
   assert.ok(good.filter(isFailed).length <= 1);

@@ -1,7 +1,7 @@
 // The figures of docs/internals/canaries.md#response-checks.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failedGoodReleases } from '../../unit/manager/workloads/response-checks/good-releases.ts';
+import { failedGoodReleases } from './good-releases.ts';
 
 const RUNS = Number(process.env['SWARM_CANARY_RUNS'] ?? 100);
 

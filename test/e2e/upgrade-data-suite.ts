@@ -3,16 +3,18 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { checkoutOf, noHistory } from '../../compat/checkout.ts';
-import { converges, image, Lab, lines, noLab } from '../lab.ts';
-import { installOn, inTasks, runningContainers, waitUntilReady } from '../upgrade-steps.ts';
+import { checkoutOf, noHistory } from '../compat/checkout.ts';
+import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { installOn, inTasks, runningContainers, waitUntilReady } from './upgrade-steps.ts';
 
-/** Stacks of an earlier release, through an upgrade. Each test continues from the one before. */
-const ORIGINS = [
-  { commit: '691a74de', client: 'swarmctl', pinsVolumes: true },
-  // This release has no `swarmctl stack`, and schedules without regard to volumes.
-  { commit: '333c462d', client: 'docker', pinsVolumes: false },
-];
+interface Origin {
+  readonly commit: string;
+  /** The CLI that deploys the stacks before the upgrade. */
+  readonly client: 'swarmctl' | 'docker';
+  /** Whether the release keeps a task on the node of its volume. */
+  readonly pinsVolumes: boolean;
+}
+
 const STACKS = ['app', 'copies'];
 let lab: Lab;
 /** Visible on every host. */
@@ -78,7 +80,8 @@ const ALL_DATA: Record<string, Data> = {
   app_bind: { hosts: ['worker-1'], directories: ['/data'] },
 };
 
-for (const { commit, client, pinsVolumes } of ORIGINS) {
+/** Stacks of an earlier release, through an upgrade. Each test continues from the one before. */
+export function describeUpgradeOfData({ commit, client, pinsVolumes }: Origin): void {
   describe(`stacks deployed on ${commit}`, { skip: noLab ?? noHistory(commit) }, () => {
     let original: string[];
 

@@ -6,7 +6,7 @@ import {
   isFailed,
   runReleases,
   SLOW,
-} from '../unit/manager/workloads/canary/analysis/releases.ts';
+} from './releases.ts';
 
 const RUNS = Number(process.env.SWARM_CANARY_RUNS ?? 500);
 const RELIABLE_FROM_RPS = 100;
