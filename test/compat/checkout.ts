@@ -1,3 +1,5 @@
+// @needs releases
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// @needs docker-engine
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @needs pebble pebble-challtestsrv
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';

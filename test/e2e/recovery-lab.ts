@@ -1,3 +1,5 @@
+// @covers manager/cluster/backup manager/data/recovery swarmd/recovery swarmctl/data/recovery
+
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type BackupServer, startS3 } from '../support/backup-servers.ts';

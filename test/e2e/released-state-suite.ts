@@ -1,3 +1,7 @@
+// @covers proto manager/cluster manager/consensus/log manager/consensus/snapshot manager/store
+// @covers worker/engine/record
+// @needs ipv4
+
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync } from 'node:fs';
 import { after, describe, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/data/records manager/stacks/data manager/stacks/plan manager/workloads/scheduler
+
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,61 +1,49 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { basename } from 'node:path';
 import { fetchDocker } from '../bench/support/docker-engine.ts';
 import { checkoutOf } from '../compat/checkout.ts';
-import { LAST_RELEASE, RELEASE_0_2_0, RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { quickRelease } from '../e2e/package/quick-release.ts';
 import { releasePackage } from '../e2e/package/revision.ts';
 import { systemImage } from '../e2e/package/system-image.ts';
-import { fetchDebianImage } from '../support/lab/debian-images.ts';
+import { DEBIAN_IMAGES, type DebianImage, fetchDebianImage } from '../support/lab/debian-images.ts';
+import type { LongTest } from './long-tests.ts';
 
-/** The programs of install-pinned.sh that each file needs. */
-const PINNED_PROGRAMS: Record<string, readonly string[]> = {
-  'api-sockets': ['traefik'],
-  'backup-commands': ['rclone', 'sshd'],
-  'backup-node-faults': ['rclone'],
-  'backup-target-faults': ['rclone'],
-  'last-copies': ['rclone'],
-  'old-buildah': ['buildah'],
-  'port-forward': ['sshd'],
-  import: ['sshd'],
-  'import-cases': ['sshd'],
-  'proxy-lifecycle': ['haproxy'],
-  'recovery-drill': ['rclone'],
-  'recovery-rehearsal': ['rclone'],
-  'restic-faults': ['restic', 'rclone', 'sshd'],
-  'restic-outages': ['restic', 'rclone'],
-  'restic-targets': ['restic', 'rclone', 'sshd'],
-  'proxy-traffic': ['haproxy'],
-  'routes-clients': ['haproxy'],
-  'stack-commands': ['sshd'],
-  buildx: ['docker', 'docker-buildx', 'docker-compose', 'buildkitd'],
-  'routes-acme': ['pebble', 'pebble-challtestsrv'],
-  'routes-cutover': ['traefik', 'pebble', 'pebble-challtestsrv'],
-  'routes-certificates': ['pebble', 'pebble-challtestsrv'],
-  'routes-changes': ['pebble', 'pebble-challtestsrv'],
-};
+type Provider = readonly [need: string, provide: () => unknown];
+
+/** What may follow `// @needs`, besides the programs of install-pinned.sh. */
+export const PROVIDERS = new Map<string, () => unknown>([
+  // Not installed: the file is left out where hosts have only IPv6.
+  ['ipv4', () => {}],
+  ['wine', () => run('test/support/install-packages.sh', 'wine')],
+  ['docker-engine', fetchDocker],
+  ['system-image', systemImage],
+  ['quick-release', quickRelease],
+  ['releases', buildReleases],
+  ['package:last', () => releasePackage(LAST_RELEASE)],
+  ...RELEASES.map((each): Provider => [`package:${each.version}`, () => releasePackage(each)]),
+  ...DEBIAN_IMAGES.map(
+    (name): Provider => [`image:${name}`, () => fetchDebianImage(name as DebianImage)],
+  ),
+]);
 
 /** Takes minutes on a new machine, which must not count against the timeout of any test. */
-export async function prepare(files: readonly string[]): Promise<void> {
-  const run = (file: string, ...args: string[]) => execFileSync(file, args, { stdio: 'inherit' });
-  if (process.getuid?.() !== 0) return void run('packaging/build.sh');
-  const names = files.map((file) => basename(file, '.test.ts'));
+export async function prepare(tests: readonly LongTest[]): Promise<void> {
+  if (process.getuid?.() !== 0) return run('packaging/build.sh');
+  const needs = [...new Set(tests.flatMap((test) => test.needs))];
   run('test/support/install-packages.sh', 'long');
-  run('test/support/install-pinned.sh', ...names.flatMap((name) => PINNED_PROGRAMS[name] ?? []));
-  if (names.includes('windows-client')) run('test/support/install-packages.sh', 'wine');
+  run('test/support/install-pinned.sh', ...needs.filter((need) => !PROVIDERS.has(need)));
   run('./cluster.sh', 'prepare');
-  run('packaging/build.sh', 'ts');
-  if (!files.some((file) => file.startsWith('test/e2e/'))) return;
-  fetchDebianImage('postgres');
-  const sources = files.map((file) => readFileSync(file, 'utf8')).join();
-  if (/\/(bare-hosts|provisioning)\.ts/.test(sources)) systemImage();
-  if (/\/(quick-release|provisioning)\.ts/.test(sources)) quickRelease();
-  if (names.some((name) => name.startsWith('second-week')))
-    for (const name of ['django', 'nginx-server'] as const) fetchDebianImage(name);
-  if (names.includes('cluster-upgrade')) releasePackage(LAST_RELEASE);
-  if (names.includes('cluster-upgrade-faults')) releasePackage(RELEASE_0_2_0);
-  if (names.some((name) => name.startsWith('import'))) await fetchDocker();
+  if (tests.some(({ file }) => entryOf(file) !== file)) run('packaging/build.sh', 'ts');
+  if (tests.some(({ startsLab }) => startsLab)) fetchDebianImage('postgres');
+  for (const need of needs) await PROVIDERS.get(need)?.();
+}
+
+/** The e2e tests run from their sources. The others are bound by CPU, and faster when compiled. */
+export function entryOf(file: string): string {
+  return file.startsWith('test/e2e/') ? file : `dist/${file.replace(/ts$/, 'js')}`;
+}
+
+function buildReleases(): void {
   for (const { commit } of RELEASES) {
     try {
       checkoutOf(commit);
@@ -63,4 +51,8 @@ export async function prepare(files: readonly string[]): Promise<void> {
       console.error(`release ${commit} did not build: ${error}`);
     }
   }
+}
+
+function run(file: string, ...args: string[]): void {
+  execFileSync(file, args, { stdio: 'inherit' });
 }

@@ -53,9 +53,10 @@ test('a file that starts from another script is reported by its own name', async
 });
 
 test('a file that hangs is killed, and fails the run', async (t) => {
-  const options = 'timeoutMs: 100';
+  const options = 'timeoutMs: 100, onEnded: (_, all) => console.log(all.map((r) => r.outcome))';
   const { status, stdout } = await runSample(t, 'setInterval(() => {}, 1000);', { options });
-  assert.match(stdout, /timed out.*Failed files:/s);
+  assert.match(stdout, /timed out.*\[ 'failed', 'failed' \].*Failed files:/s);
+  assert.match(stdout, /Warning: .*sample\.test\.ts used over half of its timeout/);
   assert.equal(status, 1);
 });
 

@@ -22,6 +22,8 @@ export interface TestRun {
   readonly isSerial?: (file: string) => boolean;
   /** The script to start for a file, such as its compiled form. By default the file itself. */
   readonly entryOf?: (file: string) => string;
+  /** Called as soon as a file's process has ended. */
+  readonly onEnded?: (file: string, results: readonly Result[]) => void;
 }
 
 type Ended = Extract<TestEvent, { type: 'test:pass' | 'test:fail' }>['data'];
@@ -41,10 +43,13 @@ export async function runFiles(options: TestRun): Promise<void> {
     mayStart,
     isSerial,
     async run(file) {
-      const report = runFile(file, options, results);
+      const own: Result[] = [];
+      const report = runFile(file, options, own);
       // Concurrent reports would interleave, so each is printed whole.
       const chunks = files.length > 1 ? [await text(report)] : report;
       for await (const chunk of chunks) process.stdout.write(chunk);
+      results.push(...own);
+      options.onEnded?.(file, own);
     },
   });
   for (const file of notRun) {
@@ -70,7 +75,8 @@ function runFile(file: string, { timeoutMs, entryOf }: TestRun, results: Result[
       // Unit test files share processes, and each is a top-level suite named by its path.
       if (nesting > 0 || !name.endsWith('.test.ts')) return;
       const outcome = details.passed ? 'passed' : 'failed';
-      results.push({ kind: 'file', name: relative('.', name), outcome, ms: details.duration_ms });
+      const ms = details.duration_ms;
+      results.push({ kind: 'file', name: relative('.', name), outcome, ms, timeoutMs });
     })
     .compose(new spec());
 }

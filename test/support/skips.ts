@@ -9,6 +9,10 @@ export const kernelLacks = (feature: string): string => KERNEL + feature;
 /** The skip reason for other projects' files, which are neither in the repository nor in a package. */
 export const noCorpus = (path: string): string => CORPUS + path;
 
+export function isKernelSkip({ outcome, reason = '' }: Result): boolean {
+  return outcome === 'skipped' && reason.startsWith(KERNEL);
+}
+
 /** Root can install everything else, so any other skip becomes a failure. */
 export function enforceSkipPolicy(result: Result, isRoot: boolean): Result {
   const { outcome, reason = '' } = result;

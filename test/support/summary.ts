@@ -8,6 +8,8 @@ export interface Result {
   /** Why it failed; undefined for a suite that only contains a failure. */
   readonly error?: string | undefined;
   readonly ms: number;
+  /** Of a file. */
+  readonly timeoutMs?: number;
 }
 
 const SLOWEST_FILES = 10;
@@ -26,10 +28,12 @@ export function summaryOf(results: readonly Result[], totalMs: number): string {
   const failedFiles = files.filter(({ outcome }) => outcome === 'failed');
   const skipped = results.filter(({ outcome }) => outcome === 'skipped');
   const slowest = files.toSorted((a, b) => b.ms - a.ms).slice(0, SLOWEST_FILES);
+  const nearTimeout = files.filter(({ ms, timeoutMs = Infinity }) => ms > timeoutMs / 2);
   return [
     '',
     'Slowest files:',
     ...slowest.map(({ name, ms }) => `  ${duration(ms).padStart(6)}  ${name}`),
+    ...nearTimeout.map(({ name }) => `Warning: ${name} used over half of its timeout; split it`),
     ...(notRun.length > 0 ? ['Not run, because the deadline had passed:'] : []),
     ...notRun.map(({ name }) => `  ${name}`),
     ...errorsOf(results),

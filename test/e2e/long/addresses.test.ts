@@ -1,3 +1,6 @@
+// @covers netdriver/sandbox netdriver/overlay manager/workloads/allocator
+// @covers manager/workloads/networks worker/engine/network
+
 // A swarm of 0.2.0, whose ingress network is small, upgraded with its containers running.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

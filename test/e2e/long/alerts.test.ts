@@ -1,3 +1,5 @@
+// @covers manager/health/alerts swarmctl/commands/alerts.ts
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, noLab } from '../lab.ts';

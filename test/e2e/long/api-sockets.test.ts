@@ -1,3 +1,6 @@
+// @covers swarmd/api-sockets swarmd/api/access swarmd/metrics
+// @needs traefik
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

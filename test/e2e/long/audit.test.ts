@@ -1,3 +1,5 @@
+// @covers swarmd/audit swarmd/api/audit swarmctl/commands/system
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

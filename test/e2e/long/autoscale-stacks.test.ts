@@ -1,3 +1,5 @@
+// @covers manager/workloads/autoscale manager/stacks/plan
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ServiceObject } from '../../../common/api/docker/objects.ts';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/autoscale worker/agent/samples
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, Lab, noLab } from '../lab.ts';

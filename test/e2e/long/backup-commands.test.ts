@@ -1,3 +1,6 @@
+// @covers swarmctl/data manager/data/backups worker/engine/data/restic
+// @needs rclone sshd
+
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/data/backups manager/data/operations worker/engine/data/restic
+// @needs rclone
+
 import assert from 'node:assert/strict';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';

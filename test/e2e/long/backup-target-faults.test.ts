@@ -1,3 +1,6 @@
+// @covers manager/data/backups worker/engine/data/restic
+// @needs rclone
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';

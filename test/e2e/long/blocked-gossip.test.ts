@@ -1,3 +1,5 @@
+// @covers netdriver/gossip netdriver/records
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { converges, image, Lab, noLab } from '../lab.ts';

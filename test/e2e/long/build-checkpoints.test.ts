@@ -1,3 +1,5 @@
+// @covers worker/engine/build
+
 /** A build that is split after its large COPY must give the image of an unsplit one. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

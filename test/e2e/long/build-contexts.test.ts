@@ -1,3 +1,5 @@
+// @covers worker/engine/build swarmctl/images swarmctl/stack/builds
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import {

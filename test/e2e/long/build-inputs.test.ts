@@ -1,3 +1,5 @@
+// @covers worker/engine/build worker/engine/image swarmctl/stack/builds
+
 /** Build secrets and additional contexts, on a node and on the client. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';

@@ -1,3 +1,6 @@
+// @covers worker/engine/buildkit worker/engine/image
+// @needs docker docker-buildx docker-compose buildkitd
+
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/canary netdriver/proxy netdriver/ingress
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Lab, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/canary netdriver/proxy swarmctl/commands/service
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, inUrl, Lab, noLab } from '../lab.ts';

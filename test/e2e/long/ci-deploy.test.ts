@@ -1,3 +1,6 @@
+// @covers manager/admission/policy manager/stacks/policy manager/access/users swarmd/user-api
+// @covers swarmctl/stack/deploy
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers packaging/client
+
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';

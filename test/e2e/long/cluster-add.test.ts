@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision swarmctl/commands/cluster
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

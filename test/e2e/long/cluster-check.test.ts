@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision swarmctl/commands/cluster
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

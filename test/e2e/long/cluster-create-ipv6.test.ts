@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision swarmd/membership/addresses
+
 import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { test } from 'node:test';

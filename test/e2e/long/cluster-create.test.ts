@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/provision swarmctl/cluster/release swarmctl/commands/cluster
+// @covers swarmctl/client/ssh packaging swarmd/supervision
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { access } from 'node:fs/promises';

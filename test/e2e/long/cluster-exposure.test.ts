@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision netdriver/data-path netdriver/bridge
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, type Lab, noLab } from '../lab.ts';

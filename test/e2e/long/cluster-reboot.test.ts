@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision swarmctl/commands/cluster manager/nodes/maintenance
+
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, before, describe, test } from 'node:test';

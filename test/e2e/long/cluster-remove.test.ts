@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/provision swarmctl/commands/cluster manager/nodes/membership
+// @covers swarmd/image-copies
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

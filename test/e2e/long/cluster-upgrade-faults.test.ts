@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/provision swarmctl/cluster/release packaging
+// @needs package:0.2.0
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';

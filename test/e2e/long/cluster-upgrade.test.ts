@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/provision swarmctl/cluster/release packaging
+// @needs package:last
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VERSION } from '../../../common/base/version.ts';

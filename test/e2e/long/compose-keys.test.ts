@@ -1,3 +1,5 @@
+// @covers swarmctl/compose swarmctl/stack/convert worker/agent/container
+
 import assert from 'node:assert/strict';
 import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers netdriver/kernel/conntrack worker/agent/reports
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, noLab } from '../lab.ts';

@@ -1,3 +1,6 @@
+// @covers swarmctl/container swarmctl/commands/container worker/engine/container worker/engine/exec
+// @covers worker/engine/archive worker/runtime
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/cron swarmctl/commands/job.ts
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers dashboard/editor dashboard/actions dashboard/compose
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Browser } from 'puppeteer-core';

@@ -1,3 +1,5 @@
+// @covers dashboard/metrics manager/workloads/samples
+
 // Canaries and autoscaling as a person sees them: the dashboard, `why` and alerts.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';

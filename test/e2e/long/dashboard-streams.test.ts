@@ -1,3 +1,5 @@
+// @covers dashboard/logs dashboard/terminal dashboard/connection swarmd/dashboard
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

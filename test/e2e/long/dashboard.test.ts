@@ -1,3 +1,6 @@
+// @covers dashboard swarmd/dashboard swarmd/api/events swarmctl/monitor/dashboard
+// @covers swarmctl/commands/dashboard.ts
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,3 +1,5 @@
+// @covers manager/data/records manager/workloads/scheduler worker/engine/volume
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { after, before, type TestContext, test } from 'node:test';

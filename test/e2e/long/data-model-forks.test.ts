@@ -1,3 +1,5 @@
+// @covers manager/data worker/engine/data
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { forkNumber } from '../../sim/data-model/forks.ts';

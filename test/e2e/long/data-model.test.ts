@@ -1,3 +1,5 @@
+// @covers manager/data manager/stacks/data worker/engine/data worker/engine/volume
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawTour } from '../../sim/data-model/generator.ts';

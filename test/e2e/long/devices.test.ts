@@ -1,3 +1,5 @@
+// @covers manager/workloads/scheduler worker/runtime/oci worker/agent/container
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

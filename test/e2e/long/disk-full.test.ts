@@ -1,3 +1,5 @@
+// @covers manager/consensus manager/store swarmd/machine worker/engine/record worker/runtime/io
+
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import type { Diagnosis } from '../../../common/api/health/findings.ts';

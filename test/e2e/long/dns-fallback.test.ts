@@ -1,3 +1,5 @@
+// @covers netdriver/resolver
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

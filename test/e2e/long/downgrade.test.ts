@@ -1,3 +1,6 @@
+// @covers proto manager/admission/features.ts manager/cluster/startup manager/store/encoding
+// @covers worker/engine/record
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../common/base/version.ts';

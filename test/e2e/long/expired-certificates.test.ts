@@ -1,3 +1,5 @@
+// @covers manager/access/ca swarmd/membership swarmctl/cluster/swarm swarmctl/commands/swarm
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

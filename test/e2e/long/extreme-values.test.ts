@@ -1,3 +1,5 @@
+// @covers manager/admission swarmd/api
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runExtremes } from '../../faults/extremes/run.ts';

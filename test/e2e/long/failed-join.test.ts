@@ -1,3 +1,5 @@
+// @covers swarmd/membership manager/nodes/membership
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Lab, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers worker/agent/tasks worker/agent/container
+
 import assert from 'node:assert/strict';
 import { chmodSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/migrate manager/workloads/secrets
+// @needs sshd
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/migrate
+// @needs sshd
+
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

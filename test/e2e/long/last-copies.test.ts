@@ -1,3 +1,6 @@
+// @covers manager/data/standby manager/data/backups worker/engine/data
+// @needs rclone
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers worker/agent/tasks worker/agent/reports manager/health/findings
+
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';

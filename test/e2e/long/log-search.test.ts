@@ -1,3 +1,5 @@
+// @covers manager/workloads/logbroker worker/agent/logs worker/engine/logs swarmctl/monitor/logs
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { open } from 'node:fs/promises';

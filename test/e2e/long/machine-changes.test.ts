@@ -1,3 +1,6 @@
+// @covers swarmd/membership manager/nodes/dispatcher netdriver/underlay netdriver/gossip
+// @covers worker/agent/session
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers manager/nodes/maintenance swarmctl/commands/node-drain.ts
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers manager/data/policies manager/data/holds manager/workloads/scheduler worker/engine/volume
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

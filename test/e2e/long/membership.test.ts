@@ -1,3 +1,7 @@
+// @covers manager/consensus manager/raft manager/rpc manager/server manager/leader
+// @covers manager/nodes/membership swarmd/membership swarmctl/commands/node.ts
+// @covers swarmctl/commands/node-removal.ts
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, Lab, lines, noLab } from '../lab.ts';

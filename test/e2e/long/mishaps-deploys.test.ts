@@ -1,3 +1,5 @@
+// @covers manager/workloads/orchestrator manager/workloads/services swarmctl/service/progress
+
 // Mistakes in an update. Each has its own service, so several run at once.
 import { image } from '../lab.ts';
 import { type Mishap, mishapSuite } from '../mishaps/suite.ts';

@@ -1,3 +1,5 @@
+// @covers swarmd/membership manager/nodes/dispatcher manager/access/ca manager/data/records
+
 // Mishaps of whole hosts. They affect every service, so they run one at a time.
 import { converges } from '../lab.ts';
 import { changeAddress, cloneHost, joinArguments, setBootAddress } from '../machine-changes.ts';

@@ -1,3 +1,6 @@
+// @covers netdriver/drift netdriver/reconcile netdriver/resolver netdriver/bridge
+// @covers manager/workloads/allocator
+
 // Mishaps of networks, firewalls and the registry. They affect every service, so they run one at a time.
 import assert from 'node:assert/strict';
 import { onEnd } from '../../support/cleanup.ts';

@@ -1,3 +1,5 @@
+// @covers swarmd/machine worker/agent/reports worker/runtime/containerd
+
 // Mishaps of a node's disk and of the path between nodes. They affect every service, so they run one at a time.
 import assert from 'node:assert/strict';
 import { onEnd } from '../../support/cleanup.ts';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/orchestrator worker/agent/tasks worker/engine/container
+
 // Failures of the platform, restarts in the wrong order, and stops that cut requests.
 import assert from 'node:assert/strict';
 import type { TaskObject } from '../../../common/api/docker/objects.ts';

@@ -1,3 +1,6 @@
+// @covers manager/workloads/orchestrator manager/workloads/scheduler worker/agent/tasks
+// @covers worker/engine/state
+
 // Mistakes in a first deploy, and faults of a running service. Each has its own service, so several run at once.
 import { image } from '../lab.ts';
 import { assertExit, type Mishap, mishapSuite } from '../mishaps/suite.ts';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/response-checks netdriver/proxy netdriver/ingress
+
 // Releases and sites whose tasks run and listen, and still fail their clients.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @covers proto manager/access/ca manager/nodes/dispatcher swarmd/membership
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers swarmd/diagnostics netdriver/diagnostics netdriver/description swarmctl/commands/network
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type CommandResult, converges, image, Lab, noLab } from '../lab.ts';

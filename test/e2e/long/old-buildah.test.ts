@@ -1,3 +1,6 @@
+// @covers worker/engine/build
+// @needs buildah
+
 /** Ubuntu 22.04's buildah builds the same images as the machine's. */
 import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';

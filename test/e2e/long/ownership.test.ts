@@ -1,3 +1,6 @@
+// @covers manager/access/owners manager/access/users manager/admission/policy
+// @covers swarmctl/commands/owner.ts
+
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// @covers netdriver/balancer netdriver/overlay netdriver/bridge netdriver/relay netdriver/kernel
+
 import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

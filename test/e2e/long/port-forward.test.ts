@@ -1,3 +1,6 @@
+// @covers swarmctl/port-forward swarmctl/commands/port-forward.ts swarmd/cluster-api
+// @needs sshd
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,3 +1,5 @@
+// @covers manager/stacks/data manager/data/operations manager/data/holds
+
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';

@@ -1,3 +1,5 @@
+// @needs haproxy
+
 import assert from 'node:assert/strict';
 import { Agent, type IncomingMessage } from 'node:http';
 import { describe, it } from 'node:test';

@@ -1,3 +1,5 @@
+// @needs haproxy
+
 import { describe } from 'node:test';
 import { PINNED, programPath } from '../../support/tools.ts';
 import { holdingCases } from '../../unit/netdriver/proxy/traffic/holding-cases.ts';

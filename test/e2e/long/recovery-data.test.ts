@@ -1,3 +1,5 @@
+// @covers manager/data/backups
+
 // A recovery brings back the right data, and says what it does not bring back.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers swarmd/image-copies
+// @needs rclone
+
 // The demo project survives the loss of every host.
 import assert from 'node:assert/strict';
 import { readdir, stat } from 'node:fs/promises';

@@ -1,3 +1,6 @@
+// @covers manager/data/operations
+// @needs rclone
+
 // A recovery beside its living original: with autolock, wrong input, killed daemons and missing nodes.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers swarmd/recovery manager/cluster/backup manager/data/recovery
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RELEASE_FIXTURES, REPOSITORY } from '../../compat/state/fixture.ts';

@@ -1,3 +1,7 @@
+// @covers swarmd/wiring swarmd/program swarmd/options swarmd/supervision manager/controller
+// @covers worker/agent/session worker/agent/tasks worker/engine/state worker/runtime/containerd
+// @covers netdriver/reconcile netdriver/drift
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { FaultKind } from '../../faults/storm/plan.ts';

@@ -1,3 +1,5 @@
+// @needs restic rclone sshd
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -1,3 +1,5 @@
+// @needs restic rclone
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';

@@ -1,3 +1,5 @@
+// @needs restic rclone sshd
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -1,3 +1,5 @@
+// @covers manager/edge/certificates swarmctl/commands/cert.ts
+
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/edge/certificates manager/nodes/dispatcher/routes
+
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, type TestContext, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/edge manager/nodes/dispatcher/routes netdriver/proxy netdriver/ingress
+
 // Seeded changes to a live site, while another stack changes its own routes. SWARM_TEST_SEED and
 // SWARM_TEST_STEPS draw others. SWARM_TEST_CHECKOUT runs the hosts from another built checkout.
 import assert from 'node:assert/strict';

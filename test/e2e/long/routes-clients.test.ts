@@ -1,3 +1,6 @@
+// @covers netdriver/proxy
+// @needs haproxy
+
 import assert from 'node:assert/strict';
 import { existsSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';

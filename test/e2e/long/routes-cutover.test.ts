@@ -1,3 +1,6 @@
+// @covers manager/edge/routes manager/edge/certificates netdriver/proxy
+// @needs traefik
+
 // Runs the commands of the guide against real Traefik, whose certificates come from Pebble.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

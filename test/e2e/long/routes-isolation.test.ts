@@ -1,3 +1,5 @@
+// @covers netdriver/ingress netdriver/overlay netdriver/sandbox
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, image, inUrl, Lab, lines, noLab } from '../lab.ts';

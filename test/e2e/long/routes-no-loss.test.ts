@@ -1,3 +1,5 @@
+// @covers netdriver/proxy netdriver/ingress worker/agent/tasks
+
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { after, before, describe, test } from 'node:test';

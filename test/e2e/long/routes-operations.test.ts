@@ -1,3 +1,5 @@
+// @covers manager/edge/routes manager/admission/routes netdriver/proxy swarmctl/commands/route
+
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/health/findings manager/edge/routes swarmctl/commands/route
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, type TestContext, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/workloads/orchestrator manager/workloads/services worker/runtime/image
+// @covers swarmctl/service
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { type CommandResult, converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers manager/workloads/samples worker/agent/samples swarmctl/monitor/usage
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

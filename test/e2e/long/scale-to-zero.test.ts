@@ -1,3 +1,5 @@
+// @covers manager/workloads/autoscale netdriver/ingress
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, inUrl, Lab, noLab } from '../lab.ts';

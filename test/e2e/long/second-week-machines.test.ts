@@ -1,3 +1,6 @@
+// @covers swarmctl/cluster/provision swarmctl/contexts/failover manager/nodes/maintenance
+// @covers manager/data/operations
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/stacks/rollout swarmctl/stack/deploy swarmctl/stack/builds swarmctl/cluster/user
+// @covers worker/engine/logs
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

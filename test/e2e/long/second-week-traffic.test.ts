@@ -1,3 +1,6 @@
+// @covers manager/workloads/canary manager/workloads/autoscale manager/workloads/secrets
+// @covers manager/stacks/one-off manager/workloads/logbroker
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { converges, type Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers worker/engine/volume manager/stacks/data swarmctl/stack/convert
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

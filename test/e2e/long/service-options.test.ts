@@ -1,3 +1,5 @@
+// @covers worker/agent/container worker/runtime/oci swarmctl/service/spec
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @covers manager/admission/service manager/workloads/services swarmctl/service/spec
+
 // Canaries and autoscaling through Compose files and the Docker CLI.
 import assert from 'node:assert/strict';
 import { after, before, describe, it, type TestContext } from 'node:test';

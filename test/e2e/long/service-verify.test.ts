@@ -1,3 +1,5 @@
+// @covers swarmctl/service/progress
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { image, Lab, noLab } from '../lab.ts';

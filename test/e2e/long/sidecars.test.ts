@@ -1,3 +1,5 @@
+// @covers worker/agent/container worker/agent/tasks swarmctl/stack/convert
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { converges, image, inUrl, Lab, lines, mustSucceed, noLab } from '../lab.ts';

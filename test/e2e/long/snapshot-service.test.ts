@@ -1,3 +1,5 @@
+// @covers worker/engine/data/snapshot manager/data/standby
+
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { after, before, test } from 'node:test';

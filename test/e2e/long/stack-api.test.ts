@@ -1,3 +1,5 @@
+// @covers manager/stacks
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { StackObject, StackPlan, StackRevision } from '../../../common/api/stacks/stack.ts';

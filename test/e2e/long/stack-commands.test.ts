@@ -1,3 +1,6 @@
+// @covers swarmctl/commands/stack swarmctl/commands/image swarmctl/stack manager/stacks
+// @needs sshd
+
 import assert from 'node:assert/strict';
 import { chmodSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/stacks/data manager/stacks/rollout
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';

@@ -1,3 +1,5 @@
+// @covers swarmctl/stack swarmctl/compose manager/stacks/plan manager/stacks/rollout
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';

@@ -1,3 +1,5 @@
+// @covers netdriver/resolver worker/agent/stack-names.ts
+
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// @covers manager/stacks/rollout swarmctl/stack/deploy
+
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';

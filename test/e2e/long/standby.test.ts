@@ -1,3 +1,5 @@
+// @covers manager/data/standby worker/engine/data/standby swarmd/node-rpc
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/data/records manager/data/operations manager/workloads/scheduler
+// @needs image:redis
+
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';

@@ -1,3 +1,5 @@
+// @covers worker/engine/logs worker/agent/logs manager/workloads/logbroker swarmctl/monitor/logs
+
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { after, before, test } from 'node:test';

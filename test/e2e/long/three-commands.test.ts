@@ -1,3 +1,5 @@
+// @covers swarmctl/cluster/provision swarmctl/cluster/release swarmctl/cli packaging
+
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

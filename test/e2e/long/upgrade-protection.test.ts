@@ -1,3 +1,6 @@
+// @covers manager/data/policies manager/data/backups manager/data/standby
+// @covers manager/admission/protection
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/access/users swarmd/user-api swarmd/api/access swarmd/api/users
+// @covers swarmctl/cluster/user swarmctl/commands/user
+
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

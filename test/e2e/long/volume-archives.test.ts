@@ -1,3 +1,5 @@
+// @covers swarmctl/data/volume worker/engine/volume worker/engine/files
+
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/data/records manager/workloads/scheduler
+
 import assert from 'node:assert/strict';
 import { readFile, rm } from 'node:fs/promises';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,6 @@
+// @covers manager/data/operations manager/data/holds worker/engine/data/transfer swarmd/node-rpc
+// @covers swarmctl/data/volume
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';

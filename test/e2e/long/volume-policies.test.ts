@@ -1,3 +1,5 @@
+// @covers manager/data/policies manager/admission/protection
+
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { VolumeProtectionObject } from '../../../common/api/data/volume-policies.ts';

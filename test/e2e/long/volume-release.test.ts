@@ -1,3 +1,5 @@
+// @covers manager/data/records swarmctl/data/volume
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';

@@ -1,3 +1,5 @@
+// @covers manager/health/findings swarmctl/commands/why.ts
+
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import type { Diagnosis } from '../../../common/api/health/findings.ts';

@@ -1,3 +1,6 @@
+// @covers swarmctl/base/platform swarmctl/client packaging/client
+// @needs wine
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @covers manager/access/ca
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';

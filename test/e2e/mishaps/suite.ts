@@ -1,3 +1,5 @@
+// @covers manager/health/findings swarmctl/commands/why.ts
+
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Diagnosis, Finding } from '../../../common/api/health/findings.ts';

@@ -1,3 +1,5 @@
+// @needs system-image
+
 import { join } from 'node:path';
 import { tlsFiles } from '../../support/tls-files.ts';
 import { converges, directoryOf, LAB_NAME, Lab } from '../lab.ts';

@@ -1,3 +1,5 @@
+// @needs image:django image:nginx-server image:postgres
+
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
