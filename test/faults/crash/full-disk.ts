@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { crc32 } from 'node:zlib';
 import { randomInt } from '../../../common/base/random.ts';
 import { seededRandom } from '../../support/seeded-random.ts';
 import type { Line } from './journal.ts';
@@ -48,11 +49,13 @@ export class FullDiskRuns {
   /** One life for each of `points`. */
   async kill(script: Script, ...points: KillPoint[]): Promise<void> {
     const before = this.kills;
-    await explained(points.map(describePoint).join(', then '), async () => {
-      const lives = await this.#begin(script.steps, before);
+    const what = points.map(describePoint).join(', then ');
+    const seed = crc32(what);
+    await explained(what, async () => {
+      const lives = await this.#begin(script.steps, seed);
       for (const point of points) this.#count(await lives.live(point));
       assert.equal(this.kills - before, points.length, 'a point was not reached');
-      await this.#finish(lives, before % 2 === 0);
+      await this.#finish(lives, seed % 2 === 0);
     });
   }
 

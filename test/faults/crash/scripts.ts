@@ -48,6 +48,7 @@ export interface Script {
 
 export const SCRIPTS = {
   reserve: script('append append', 'fill append append truncate vote drain append restart'),
+  'disk that stays full': script('append fill', 'append vote'),
   'second outage': script(
     'append fill append append append drain',
     'fill append append drain fill append drain',
