@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { runBatch, seedRange } from './batch/batch.ts';
+import { runBatch } from './batch/batch.ts';
 import type { Suite } from './batch/messages.ts';
 import {
   commandFor,
@@ -67,7 +67,7 @@ async function runMany(faults: Suite): Promise<void> {
   ) as [number, number, number, number];
   console.log(`To repeat: npm run check -- sim --start ${start} --runs ${runs} --faults ${faults}`);
   const summary = await runBatch(
-    { seeds: seedRange(start, runs), jobs, minutes, faults },
+    { start, runs, jobs, minutes, faults },
     {
       failed: ({ seed, message }) => fail(describeFailure({ seed, faults }, message)),
       progress: (soFar) => console.log(`  ${describeSummary(soFar)}`),

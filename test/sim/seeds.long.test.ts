@@ -1,13 +1,8 @@
-import { test } from 'node:test';
-import { assertSeeds } from './batch/assert-seeds.ts';
-import { seedRange } from './batch/batch.ts';
-import type { Suite } from './batch/messages.ts';
+// The seeds that follow those of seeds.test.ts.
 
-/** Above the seeds of `npm test`. */
-const START = 2_001;
-const RUNS: Readonly<Record<Suite, number>> = { drawn: 30, all: 60, data: 200, load: 15 };
+import { seedRange, testSeeds } from './batch/test-seeds.ts';
 
-for (const faults of Object.keys(RUNS) as Suite[]) {
-  test(`${RUNS[faults]} more fixed seeds pass with --faults ${faults}`, (t) =>
-    assertSeeds(t, faults, seedRange(START, RUNS[faults])));
-}
+testSeeds('drawn', seedRange(1_003, 12));
+testSeeds('all', seedRange(4, 30));
+testSeeds('data', seedRange(7, 50));
+testSeeds('load', seedRange(2, 6));

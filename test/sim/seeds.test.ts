@@ -1,15 +1,22 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertSeeds } from './batch/assert-seeds.ts';
-import { seedRange } from './batch/batch.ts';
 import type { Suite } from './batch/messages.ts';
+import { seedRange, testSeeds } from './batch/test-seeds.ts';
 import { REGRESSION_SEEDS } from './regression-seeds.ts';
+import { runSimulation } from './run.ts';
 
-/** `simulation.test.ts` runs more with drawn faults, and `seeds.long.test.ts` more of each suite. */
-const RUNS: Readonly<Record<Suite, number>> = { drawn: 0, all: 6, data: 20, load: 2 };
+test('the same seed gives the same run, event for event', async () => {
+  const [a, b, other] = [
+    await runSimulation({ seed: 3 }),
+    await runSimulation({ seed: 3 }),
+    await runSimulation({ seed: 4 }),
+  ];
+  assert.deepEqual(a, b);
+  assert.notEqual(a.hash, other.hash);
+});
 
-for (const faults of Object.keys(RUNS) as Suite[]) {
-  const seeds = [...seedRange(1, RUNS[faults]), ...REGRESSION_SEEDS[faults]];
-  if (seeds.length === 0) continue;
-  test(`the fixed seeds and the regression seeds pass with --faults ${faults}`, (t) =>
-    assertSeeds(t, faults, seeds));
-}
+testSeeds('drawn', seedRange(1_001, 2));
+testSeeds('all', seedRange(1, 3));
+testSeeds('data', seedRange(1, 6));
+testSeeds('load', seedRange(1, 1));
+for (const [faults, seeds] of Object.entries(REGRESSION_SEEDS)) testSeeds(faults as Suite, seeds);

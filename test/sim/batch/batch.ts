@@ -2,7 +2,9 @@ import type { Outcome, Suite } from './messages.ts';
 import { RunnerProcess, type RunnerProcessInit } from './runner-process.ts';
 
 export interface BatchInit {
-  readonly seeds: Iterable<number>;
+  /** The first seed; the others follow it. */
+  readonly start: number;
+  readonly runs: number;
   /** Processes that share them. */
   readonly jobs: number;
   readonly faults: Suite;
@@ -44,11 +46,6 @@ const NODE_OPTIONS = ['--max-semi-space-size=32', '--single-threaded-gc', '--sta
 const PROGRESS_MS = 30_000;
 const COUNTS = ['events', 'virtualMs', 'entries', 'elections', 'operations', 'cpuMs'] as const;
 
-/** `runs` consecutive seeds. */
-export function* seedRange(start: number, runs: number): Iterable<number> {
-  for (let seed = start; seed < start + runs; seed++) yield seed;
-}
-
 /** Runs many seeds on several processes. Resolves when all are done, or time is up. */
 export function runBatch(init: BatchInit, events: BatchEvents): Promise<Summary> {
   return new Batch(init, events).run();
@@ -68,13 +65,13 @@ class Batch {
     operations: 0,
     cpuMs: 0,
   };
-  readonly #seeds: Iterator<number, undefined>;
   #rss = 0;
+  #next: number;
 
   constructor(init: BatchInit, events: BatchEvents) {
     this.#init = init;
     this.#events = events;
-    this.#seeds = init.seeds[Symbol.iterator]();
+    this.#next = init.start;
   }
 
   async run(): Promise<Summary> {
@@ -104,8 +101,9 @@ class Batch {
   }
 
   #take(): number | undefined {
-    const isOver = performance.now() - this.#began >= this.#init.minutes * 60_000;
-    return isOver ? undefined : this.#seeds.next().value;
+    const { start, runs, minutes } = this.#init;
+    const isOver = performance.now() - this.#began >= minutes * 60_000;
+    return isOver || this.#next >= start + runs ? undefined : this.#next++;
   }
 
   #count(outcome: Outcome): void {

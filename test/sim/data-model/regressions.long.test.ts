@@ -1,0 +1,3 @@
+import { testScenarios } from './regressions.ts';
+
+testScenarios([2, 3]);
