@@ -176,7 +176,8 @@ export class CanaryMonitor {
   ): Partial<CanaryStatus> {
     if (this.#unreadySince !== undefined) return { message: STARTING, isWaiting: true };
     const share = effectiveShare(service, canary, tasks.wanted);
-    if (canary.phase === Phase.AWAITING_PROMOTION) return { share, message: AWAITING_PROMOTION };
+    if (canary.phase === Phase.AWAITING_PROMOTION)
+      return { share, message: AWAITING_PROMOTION, isWaiting: false };
     const awaitsStable = tasks.stableReady === 0 && now - this.#phase.since < STABLE_TIMEOUT_MS;
     if (canary.phase === Phase.STARTING && awaitsStable)
       return { message: 'waiting for a task of the old version', isWaiting: true };

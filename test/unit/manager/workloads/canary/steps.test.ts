@@ -102,3 +102,13 @@ test('tasks that the platform ends fail no canary', async (t) => {
     assert.equal(bench.status.phase, Phase.AWAITING_PROMOTION, bench.status.message);
   }
 });
+
+test('a canary that awaits promotion stops waiting once its lost task is replaced', async (t) => {
+  const bench = await CanaryBench.start(t, { policy: MANUAL });
+  await bench.release('v2', Phase.AWAITING_PROMOTION);
+  const { message } = bench.status;
+  bench.nodeOf('v2').engine.exit(bench.ids('v2')[0] ?? '', 255, 'runtime');
+  await bench.stack.until(() => bench.status.isWaiting === true);
+  await bench.stack.until(() => bench.status.message === message);
+  assert.equal(bench.status.isWaiting, false);
+});
