@@ -158,8 +158,8 @@ install_programs() { # install_programs HOST [CHECKOUT]
     printf '#!/bin/sh\nexec %s "$@"\n' "$words" >"$bin/$program"
     chmod +x "$bin/$program"
   done
-  # Releases up to 0.3.0 can throw while they format a line for the journal, so they log JSON.
-  if [ "$(realpath "${2:-$REPO}")" = "$(realpath "$REPO")" ] && [ -z "${SWARM_PACKAGE:-}" ]; then
+  # Releases up to 0.3.0 can throw while they format a line for the journal, so they log JSON. A package may be one.
+  if [ -z "${SWARM_PACKAGE:-}" ] && ! grep -qs '^  "version": "0\.[1-3]\.' "${2:-$REPO}/package.json"; then
     touch "$bin/.journal"
   else
     rm -f "$bin/.journal"

@@ -10,9 +10,9 @@ const SEND = `const [, hex, to, from] = process.argv, s = require('dgram').creat
 const LISTEN = `require('dgram').createSocket('udp4').on('message', (m) => console.log(String(m)))
   .bind(${PORT}, () => console.log('listening'));`;
 
-/** Listens in the namespace of a container on `host` that is attached to `network`. */
-export async function markerTarget(lab: Lab, host: string, network: string) {
-  const [id = ''] = lines(await lab.swarmctl(host, 'ps', '-q'));
+/** Listens in the namespace of a container on `host` that is attached to `network`; by default, of the newest. */
+export async function markerTarget(lab: Lab, host: string, network: string, name?: string) {
+  const [id = ''] = name ? [name] : lines(await lab.swarmctl(host, 'ps', '-q'));
   const [container] = JSON.parse(await lab.swarmctl(host, 'inspect', id));
   const [{ Options }] = JSON.parse(await lab.swarmctl(lab.manager, 'network', 'inspect', network));
   const destination: string = container.NetworkSettings.Networks[network].IPAddress;

@@ -25,6 +25,16 @@ import {
   assertWakesAndSleeps,
 } from '../compat/state/level-3-checks.ts';
 import {
+  assertCanaryPromotes,
+  assertCertificateKept,
+  assertCopiesKept,
+  assertLogsKept,
+  assertRollsBack,
+  assertUpdatesHeld,
+  assertVxlanFiltered,
+  assertWritersShare,
+} from '../compat/state/level-4-checks.ts';
+import {
   assertAcceptsChanges,
   assertWorkloadRuns,
   recoverManager,
@@ -37,9 +47,16 @@ const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
 after(async () => skip || (await script('down')));
 
 export async function boot(fixture: Fixture): Promise<Lab> {
+  const lab = await bootLocked(fixture);
+  await unlock(lab, fixture.report().unlockKey);
+  return lab;
+}
+
+/** The swarm has no leader yet. */
+export async function bootLocked(fixture: Fixture): Promise<Lab> {
   process.env['SWARMD_FLAGS'] = USER_API_FLAGS;
   const lab = await Lab.up({ workers: 1, swarm: false, registry: false, clocks: true });
-  const { unlockKey, level3 } = fixture.report();
+  const { level3 } = fixture.report();
   const offset = fixture.clockOffset();
   if (level3) fixture.unpackRepository(lab);
   const start = async (host: string) => {
@@ -52,7 +69,6 @@ export async function boot(fixture: Fixture): Promise<Lab> {
     await lab.verb('restart', host);
   };
   await Promise.all(lab.hosts.map(start));
-  await unlock(lab, unlockKey);
   return lab;
 }
 
@@ -71,7 +87,7 @@ async function changesSince(lab: Lab, recorded: Responses): Promise<string[]> {
 
 /** Boots this checkout on a fixture. Each test continues from the one before. */
 export function describeFixture(fixture: Fixture): void {
-  const { level2, level3 } = fixture.report();
+  const { level2, level3, level4 } = fixture.report();
   describe(`the state of ${fixture.name}`, { skip }, () => {
     let lab: Lab;
 
@@ -90,9 +106,20 @@ export function describeFixture(fixture: Fixture): void {
       test('serves its routes with the same certificates', () => assertRoutesServe(lab, level3));
     }
 
-    test('has every object as the release reported it', async () => {
-      assert.deepEqual(await changesSince(lab, fixture.report().responses), []);
-    });
+    if (level4) {
+      describe('at once, since they change nothing', { concurrency: true }, () => {
+        test("serves a removed secret's certificate", () => assertCertificateKept(lab, level4));
+        test('has the logs of removed tasks, and reports expired ones', () => assertLogsKept(lab));
+        test('drops VXLAN from a non-member', () => assertVxlanFiltered(lab));
+        test('holds its paused update and its canaries', () => assertUpdatesHeld(lab));
+      });
+    }
+
+    test('has every object as the release reported it', () =>
+      // A canary reports that it waits until its tasks are ready again.
+      converges(async () =>
+        assert.deepEqual(await changesSince(lab, fixture.report().responses), []),
+      ));
 
     test('accepts a new published port and a forced update', () => assertAcceptsChanges(lab, 8081));
 
@@ -103,6 +130,7 @@ export function describeFixture(fixture: Fixture): void {
         await assertWorkloadRuns(lab);
         if (level2) await Promise.all([assertDataMounted(lab), assertTokensApply(lab, level2)]);
         if (level3) await assertRoutesServe(lab, level3);
+        if (level4) await Promise.all([assertCertificateKept(lab, level4), assertUpdatesHeld(lab)]);
         await converges(async () =>
           // The backup was taken before the manager was locked.
           assert.deepEqual(await changesSince(lab, fixture.report().responses), [
@@ -126,8 +154,17 @@ export function describeFixture(fixture: Fixture): void {
         test('starts a stopped stack, with its sidecar and hook', () =>
           assertStoppedStackStarts(lab));
         test("restores a volume's backup, with its data", () => assertBackupRestores(lab));
+        if (!level4) return;
+        test('rolls a paused update back', () => assertRollsBack(lab, 'paused'));
+        test('promotes a canary that awaits it', () => assertCanaryPromotes(lab, 'gated'));
+        test('promotes a canary during a step', () => assertCanaryPromotes(lab, 'measured'));
+        test("adds a writer to a volume's others", () => assertWritersShare(lab));
       });
-      test('promotes its standby copy, with its data', () => assertStandbyPromotes(lab, level3));
+      // Alone, since retention is deferred while another run uses the target.
+      if (level4)
+        test("keeps an emptied volume's last full copies", () => assertCopiesKept(lab, level4));
+      test('promotes its standby copy, with its data', () =>
+        assertStandbyPromotes(lab, level3, level4 !== undefined));
     }
 
     // Last, since it changes the container's state.

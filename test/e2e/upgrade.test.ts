@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { VERSION } from '../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../compat/checkout.ts';
-import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
+import { upgradedRelease } from '../compat/releases.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 import { Traffic } from './traffic.ts';
 import {
@@ -19,8 +19,7 @@ import {
   waitUntilReady,
 } from './upgrade-steps.ts';
 
-const release =
-  RELEASES.find(({ commit }) => commit === process.env['SWARM_E2E_UPGRADE_FROM']) ?? LAST_RELEASE;
+const release = upgradedRelease();
 /** One swarm, from `release` to this one. Each test continues where the one before ended. */
 const skip = noLab ?? noHistory(release.commit);
 /** Runs no task, so that it can leave and join with either release while the others are under traffic. */

@@ -43,6 +43,10 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (node.hasRoute('GET /owners')) await handOver(node);
     if (node.hasRoute('GET /swarm/leave')) await node.must('GET /swarm/leave');
     if (node.hasRoute('GET /audit')) await node.must('GET /audit');
+    if (node.hasRoute('POST /user-api')) {
+      await configureAccess(node);
+      await pauseUpdate(node, cluster);
+    }
     if (hasRoutes) await waitForPolicies(node);
     await readSwarmObjects(node);
     await readEngineObjects(node);
@@ -322,6 +326,41 @@ async function createUser(node: RecordingClient): Promise<void> {
   await node.must('GET /users/{ci}');
   await node.must('GET /users');
   await node.must('GET /user-api');
+}
+
+async function configureAccess(node: RecordingClient): Promise<void> {
+  const { NodeID } = (await node.must('GET /info')).Swarm;
+  const hosts = { Names: ['swarm.test'], NodeHosts: { [NodeID]: 'manager.test' } };
+  await node.must('POST /user-api', { Enabled: true, ...hosts });
+  await node.must('GET /user-api');
+  await node.must('POST /users/create', { Name: 'support', Role: 'viewer', Grants: ['logs'] });
+  await node.must('GET /users/{support}');
+  await node.must('GET /whoami');
+  await node.must('POST /routes/config', { MaxHeaderBytes: 65_536, KeepAliveSeconds: 90 });
+  await node.must(`GET /routes?loaded=1&filters=${encodeURIComponent('{"service":["routed"]}')}`);
+  for (const kind of ['secrets', 'configs']) await node.must(`GET /${kind}?usage=1`);
+}
+
+/** The service is removed again, since its alerts and restarts would make later responses depend on timing. */
+async function pauseUpdate(node: RecordingClient, cluster: RecordingClient): Promise<void> {
+  const tasks = '/tasks?filters={"service":["uploads"]}';
+  await node.must('POST /services/create', workload.uploadsService());
+  await waitFor(node.api, tasks, /"State":"running"/);
+  await waitFor(cluster.api, CLUSTER_VOLUMES_PATH, /"Writers":"many"/);
+  await cluster.must(`GET ${CLUSTER_VOLUMES_PATH}`);
+  await node.must('GET /volumes/{uploads}');
+  await node.must('GET /nodes/{manager}/removal');
+  await converges(async () => {
+    const { Version } = await node.must('GET /services/{uploads}');
+    const update = `POST /services/{uploads}/update?version=${Version.Index}`;
+    await node.must(update, workload.uploadsService(['false']));
+  });
+  await waitFor(node.api, '/services/uploads', /"State":"paused"/);
+  const { UpdateStatus } = await node.must('GET /services/{uploads}');
+  await node.must(`GET /tasks/{${UpdateStatus.FailedTaskID}}`);
+  await node.must('GET /tasks');
+  await node.must('GET /findings?object=uploads&type=service');
+  await node.must('DELETE /services/{uploads}');
 }
 
 async function readSwarmObjects(node: RecordingClient): Promise<void> {

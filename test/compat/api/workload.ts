@@ -116,6 +116,29 @@ export const PINNED_SERVICE = {
   },
 };
 
+/** Uses fields of feature level 4. */
+export const uploadsService = (Command?: string[]) => ({
+  Name: 'uploads',
+  UpdateConfig: { Order: 'start-first', FailureAction: 'pause' },
+  EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8082, Allow: ['192.0.2.0/24'] }] },
+  TaskTemplate: {
+    ContainerSpec: {
+      Image: image('nginx'),
+      Command,
+      StopSignal: 'SIGKILL',
+      Mounts: [
+        {
+          Type: 'volume',
+          Source: 'uploads',
+          Target: '/uploads',
+          VolumeOptions: { Labels: { 'swarm.volume.writers': 'many' } },
+        },
+      ],
+    },
+    Placement: { Constraints: ['node.role==manager'] },
+  },
+});
+
 const routedService = (Name: string, policy: object, container: object) => ({
   Name,
   Labels: { 'swarm.routes': `host=${Name}.test,port=80`, ...policy },

@@ -8,6 +8,9 @@ const VOLATILE = [
   /^\/containers\/(local|client)\/json\.(State|NetworkSettings|RestartCount|ExecIDs)$/,
 ];
 
+/** A webhook with pending notifications keeps retrying them. */
+const UNDELIVERED_ALERTS = /^\/webhooks\.\d+\.(Pending|LastAttempt)$/;
+
 /** Where 582bb62b answered differently from Docker for the same stored value: path, and its answer. */
 const CORRECTED: readonly [RegExp, (recorded: unknown) => unknown][] = [
   [/\.NetworkMode$/, (mode) => (mode === 'default' ? 'bridge' : mode)],
@@ -18,6 +21,7 @@ const CORRECTED: readonly [RegExp, (recorded: unknown) => unknown][] = [
 export function changedFields(original: unknown, current: unknown, path = ''): string[] {
   if (isDeepStrictEqual(original, current) || [original, current].every(isEmptyList)) return [];
   if (path.endsWith('.LogPath') && current === jsonLogPath(`${original}`)) return [];
+  if (UNDELIVERED_ALERTS.test(path) && original !== 0) return [];
   const correct = CORRECTED.find(([pattern]) => pattern.test(path))?.[1];
   const recorded = correct ? correct(original) : original;
   if (recorded === current || VOLATILE.some((pattern) => pattern.test(path))) return [];

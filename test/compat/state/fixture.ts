@@ -19,6 +19,8 @@ export interface Report {
   readonly level2?: Level2Report;
   /** Absent for releases below feature level 3. */
   readonly level3?: Level3Report;
+  /** Absent for releases below feature level 4. */
+  readonly level4?: Level4Report;
 }
 
 export interface Level2Report {
@@ -31,6 +33,15 @@ export interface Level3Report {
   /** SHA-256 fingerprints, by routed host. */
   readonly certificates: Readonly<Record<string, string>>;
   readonly standbyTakenAt: string;
+}
+
+export interface Level4Report {
+  /** As in `Level3Report`, of a host that has kept a removed secret's certificate. */
+  readonly certificates: Readonly<Record<string, string>>;
+  /** The name of the last full standby copy of `emptied`, which is a volume of the worker. */
+  readonly keptVolume: string;
+  /** The ID of its last full backup. */
+  readonly keptBackup: string;
 }
 
 /** The backup target's address. Each host has its own /srv, so only the manager reaches it. */

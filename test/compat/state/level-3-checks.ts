@@ -43,7 +43,11 @@ export async function assertBackupRestores(lab: Lab): Promise<void> {
 }
 
 /** Leaves the worker off. */
-export async function assertStandbyPromotes(lab: Lab, report: Level3Report): Promise<void> {
+export async function assertStandbyPromotes(
+  lab: Lab,
+  report: Level3Report,
+  hasLineage: boolean,
+): Promise<void> {
   await prints(lab, 'mirrored', READ, 'worker-1: after the copy');
   await lab.verb('poweroff', 'worker-1');
   const promote = ['volume', 'promote', '--yes', 'mirrored'];
@@ -51,10 +55,11 @@ export async function assertStandbyPromotes(lab: Lab, report: Level3Report): Pro
   const output = await converges(() => lab.swarmctl(lab.manager, ...promote));
   if (output.includes(report.standbyTakenAt))
     return assert.equal(await readOnManager(lab, 'mirrored'), 'in the copy');
-  // A recovery of the manager can cause an update, which must not overwrite the release's copy.
+  // A recovery of the manager can cause an update. It overwrites the release's copy only if a lineage proves that safe.
   assert.equal(await readOnManager(lab, 'mirrored'), 'after the copy');
   const kept = 'cat /var/lib/swarm/volumes/mirrored.replaced-*/_data/file';
-  assert.equal(await lab.exec(lab.manager, 'sh', '-c', kept), 'in the copy');
+  const { stdout } = await lab.tryExec(lab.manager, 'sh', '-c', kept);
+  assert.equal(stdout, hasLineage ? '' : 'in the copy');
 }
 
 /** The data as the service's task on the manager sees it. */

@@ -7,15 +7,16 @@ import { type Level3Report, REPOSITORY } from './fixture.ts';
 import { HTTPD, IMAGE, SERVICE } from './workload.ts';
 
 export const BACKUP_PASSWORD = 'the backup password';
+export const HTTP_PORT = 8780;
 const HTTPS_PORT = 8743;
 /** One has a certificate of the internal CA, and one that of a secret. */
 const TLS_HOSTS = ['site.test', 'own.test'];
-const QUICK_SERVICE = `${SERVICE} --stop-signal KILL --update-monitor 1s`;
+export const QUICK_SERVICE = `${SERVICE} --stop-signal KILL --update-monitor 1s`;
 const SERVE_PAGE = `${IMAGE} sh -c 'echo $PAGE >/www/index.html; exec httpd -f -h /www'`;
 
 /** The terms stay unagreed, so nothing contacts the directory. */
 const ROUTES = `
-  echo a2V5 | swarmctl route config -d --constraint-add node.role==worker --http-port 8780 --https-port ${HTTPS_PORT} \\
+  echo a2V5 | swarmctl route config -d --constraint-add node.role==worker --http-port ${HTTP_PORT} --https-port ${HTTPS_PORT} \\
     --trusted-proxy-add 192.0.2.0/24 --proxy-protocol --acme-directory https://127.0.0.1:14000/dir \\
     --acme-email admin@shop.test --acme-profile shortlived --acme-eab-key-id id --acme-eab-hmac-key-file -
   ${SERVICE} --name routed --replicas 0 --route shop.test/api:80,strip-prefix,sticky,hsts ${HTTPD}
@@ -37,7 +38,7 @@ const TARGET = `
     --mount source=later,target=/www,volume-label=swarm.volume.standby=1h ${HTTPD}`;
 
 const container = { image: IMAGE, stop_signal: 'SIGKILL' };
-const BUSYBOX = '/bin/busybox:/bin/busybox:ro';
+export const COMPOSE_BUSYBOX = '/bin/busybox:/bin/busybox:ro';
 
 /** The page comes from a sidecar's hook. */
 const COMPOSE = {
@@ -45,13 +46,13 @@ const COMPOSE = {
     main: {
       ...container,
       command: 'sleep 86400',
-      volumes: [BUSYBOX],
+      volumes: [COMPOSE_BUSYBOX],
       deploy: { update_config: { monitor: '1s' } },
     },
     side: {
       ...container,
       command: 'httpd -f -h /www',
-      volumes: [BUSYBOX],
+      volumes: [COMPOSE_BUSYBOX],
       network_mode: 'service:main',
       post_start: [{ command: ['sh', '-c', 'echo the hook >/www/index.html'] }],
     },
@@ -100,7 +101,7 @@ export async function deployLevel3Features(lab: Lab): Promise<Level3Report> {
   // The interval outlasts a test, which therefore promotes the copy of the release.
   await run(`swarmctl node update --availability active manager
     swarmctl volume update --standby 24h --snapshot-max-pause 1m mirrored`);
-  const standbyTakenAt = await converges(() => standbyTime(lab));
+  const standbyTakenAt = await converges(() => standbyTime(lab, 'mirrored'));
   await write('mirrored', 'after the copy', 'worker-1');
 
   await write('saver', 'in the backup', 'manager');
@@ -130,8 +131,11 @@ export function assertRouteAnswers(lab: Lab, host: string, page: string, ...flag
 }
 
 /** The SHA-256 fingerprint of each host's certificate, as a client receives it. */
-export async function servedCertificates(lab: Lab): Promise<Record<string, string>> {
-  const entries = TLS_HOSTS.map(async (host) => {
+export async function servedCertificates(
+  lab: Lab,
+  hosts = TLS_HOSTS,
+): Promise<Record<string, string>> {
+  const entries = hosts.map(async (host) => {
     const chain = await request(lab, host, '-o', '/dev/null', '-w', '%{certs}');
     return [host, new X509Certificate(chain).fingerprint256];
   });
@@ -142,18 +146,18 @@ export async function inspect(lab: Lab, service: string) {
   return JSON.parse(await lab.swarmctl(lab.manager, 'service', 'inspect', service))[0];
 }
 
-/** When the standby copy of `mirrored` was taken. */
-async function standbyTime(lab: Lab): Promise<string> {
+/** When the standby copy of `volume` was taken. */
+export async function standbyTime(lab: Lab, volume: string): Promise<string> {
   const api = ['curl', '-fsS', '--unix-socket', '/run/swarm/cluster.sock'];
   const { Volumes } = JSON.parse(
     await lab.exec(lab.manager, ...api, 'http://swarmd/cluster/volumes'),
   ) as { Volumes: (VolumeStatus & { Name: string })[] };
-  const { Standby } = Volumes.find(({ Name }) => Name === 'mirrored')?.Protection ?? {};
+  const { Standby } = Volumes.find(({ Name }) => Name === volume)?.Protection ?? {};
   return Standby?.Copy?.TakenAt ?? assert.fail(JSON.stringify(Standby));
 }
 
 /** Unverified: only the daemons' clocks are set back to the validity of the fixture's certificates. */
-async function request(lab: Lab, host: string, ...flags: string[]): Promise<string> {
+export async function request(lab: Lab, host: string, ...flags: string[]): Promise<string> {
   const entry = ['--noproxy', '*', '--connect-to', `::${lab.address('worker-1')}:${HTTPS_PORT}`];
   const args = ['curl', '-fsSk', '--max-time', '60', ...entry, ...flags, `https://${host}/`];
   return mustSucceed(await lab.client(...args), args);

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Level } from 'level';
+import { systemClock as clock } from '../../../common/async/clock.ts';
 import { systemRandom as random } from '../../../common/base/random.ts';
 import { silentLogger as logger } from '../../../common/log/logger.ts';
 import {
@@ -18,6 +19,7 @@ import { forwardingFile } from '../../../netdriver/bridge/ip-forwarding.ts';
 import { networksFile } from '../../../netdriver/bridge/local-networks.ts';
 import { AttachmentsFile } from '../../../netdriver/overlay/attachments-file.ts';
 import { espFile } from '../../../netdriver/overlay/esp.ts';
+import { StoredTable } from '../../../netdriver/proxy/stored-table.ts';
 import { pathRoutesFile } from '../../../netdriver/underlay/path-routes.ts';
 import { readNodeRecord } from '../../../swarmd/membership/node-files.ts';
 import { LevelTaskDb } from '../../../worker/agent/tasks/task-db.ts';
@@ -78,6 +80,16 @@ for (const fixture of FIXTURES) {
     };
     assert.equal(attachment?.network, 'app');
     assert.equal(attachment?.address, NetworkSettings.Networks.app.IPAddress);
+  });
+}
+
+for (const fixture of FIXTURES.filter((each) => each.report().level4)) {
+  test(`${fixture.name}: the route table loads, with its settings and targets`, async (t) => {
+    const dir = await tempDir(t);
+    fixture.unpack('worker-1', dir, ['./network']);
+    const table = await new StoredTable({ clock, logger }, join(dir, 'network')).load();
+    assert.equal(table?.settings.listeners?.httpPort, 8780);
+    assert.equal(table.hosts.get('kept.test')?.routes[0]?.route?.port, 80);
   });
 }
 

@@ -8,7 +8,7 @@ import {
   upgradeTogether,
 } from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
-import { LAST_RELEASE, RELEASES } from '../releases.ts';
+import { RELEASE_0_3_0, RELEASES } from '../releases.ts';
 import {
   assertAcceptsChanges,
   assertWorkloadRuns,
@@ -56,9 +56,9 @@ describe(`an upgrade of all nodes together from ${commit}`, { skip }, () => {
   });
 
   // Not the manager: the workload's volume has raised the required feature level.
-  test(`leaves a worker's state that ${LAST_RELEASE.commit} can still read`, async () => {
+  test(`leaves a worker's state that ${RELEASE_0_3_0.commit} can still read`, async () => {
     for (const host of lab.hosts.filter((each) => each !== lab.manager))
-      await installOn(lab, host, checkoutOf(LAST_RELEASE.commit));
+      await installOn(lab, host, checkoutOf(RELEASE_0_3_0.commit));
     await assertWorkloadRuns(lab);
     await assertAcceptsChanges(lab, 8084);
   });

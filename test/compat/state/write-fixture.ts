@@ -3,27 +3,29 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { converges, Lab, script } from '../../e2e/lab.ts';
 import { installOn } from '../../e2e/upgrade-steps.ts';
 import { checkoutOf } from '../checkout.ts';
-import { RELEASES } from '../releases.ts';
+import { releaseOf } from '../releases.ts';
 import { Fixture, fetchResponses, type Report } from './fixture.ts';
 import { deployLevel2Features, LEVEL_2_PATHS } from './level-2-workload.ts';
 import { deployLevel3Features, LEVEL_3_PATHS } from './level-3-workload.ts';
+import { deployLevel4Features, LEVEL_4_PATHS } from './level-4-workload.ts';
 import { deployLaterFeatures, deployWorkload, unlock, WORKLOAD_PATHS } from './workload.ts';
 
 /** The backup is taken before the manager is locked, so a fixture has both kinds of key file. */
 async function writeState(lab: Lab, fixture: Fixture, commit: string): Promise<Report> {
   await deployWorkload(lab);
-  const laterPaths = commit === RELEASES[0].commit ? [] : await deployLaterFeatures(lab);
-  const isLevel2 = !RELEASES.slice(0, 2).some((release) => release.commit === commit);
-  const level2 = isLevel2 ? await deployLevel2Features(lab) : undefined;
+  const { featureLevel } = releaseOf(commit);
+  const laterPaths = featureLevel >= 1 ? await deployLaterFeatures(lab) : [];
+  const level2 = featureLevel >= 2 ? await deployLevel2Features(lab) : undefined;
   if (level2) laterPaths.push(...LEVEL_2_PATHS);
-  const isLevel3 = !RELEASES.slice(0, 3).some((release) => release.commit === commit);
-  const level3 = isLevel3 ? await deployLevel3Features(lab) : undefined;
+  const level3 = featureLevel >= 3 ? await deployLevel3Features(lab) : undefined;
   if (level3) laterPaths.push(...LEVEL_3_PATHS);
+  const level4 = featureLevel >= 4 ? await deployLevel4Features(lab) : undefined;
+  if (level4) laterPaths.push(...LEVEL_4_PATHS);
   if (fixture.backup) await lab.swarmctl(lab.manager, 'swarm', 'backup', '-o', fixture.backup);
   await lab.swarmctl(lab.manager, 'swarm', 'update', '--autolock=true');
   const unlockKey = await lab.swarmctl(lab.manager, 'swarm', 'unlock-key', '-q');
   const responses = await fetchResponses(lab, [...WORKLOAD_PATHS, ...laterPaths]);
-  return { writtenAt: Date.now(), unlockKey, responses, level2, level3 };
+  return { writtenAt: Date.now(), unlockKey, responses, level2, level3, level4 };
 }
 
 async function upgradeTo(lab: Lab, commit: string, unlockKey: string): Promise<void> {

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VERSION } from '../../../common/base/version.ts';
-import { LAST_RELEASE } from '../../compat/releases.ts';
+import { upgradedRelease } from '../../compat/releases.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { converges, noLab } from '../lab.ts';
 import { bareHosts } from '../package/bare-hosts.ts';
@@ -14,7 +14,9 @@ import { clusterSpec, formOldCluster, nodeVersions } from '../package/old-cluste
 import { quickRelease } from '../package/quick-release.ts';
 import { ask, Requests } from '../package/requests.ts';
 
-test('cluster upgrade from the last release fails no request and restarts no task', {
+const old = upgradedRelease();
+
+test(`cluster upgrade from ${old.version} fails no request and restarts no task`, {
   skip: noLab,
 }, async (t) => {
   const release = quickRelease();
@@ -23,7 +25,7 @@ test('cluster upgrade from the last release fails no request and restarts no tas
   const [vm1, , , worker] = machines as [Machine, Machine, Machine, Machine];
   const onAll = (...command: string[]) => Promise.all(machines.map((each) => each.run(...command)));
   await laptop.installClient(release);
-  await formOldCluster(machines, 3, LAST_RELEASE);
+  await formOldCluster(machines, 3, old);
   await vm1.run('swarmctl', 'swarm', 'update', '--autolock');
   // As on Ubuntu, where apt restarts every service whose programs have changed.
   await worker.run('apt-get', 'install', '-y', '--no-install-recommends', 'needrestart');

@@ -2,10 +2,10 @@
 // @covers worker/engine/record
 
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
-import { LAST_RELEASE } from '../../compat/releases.ts';
+import { LAST_RELEASE, RELEASE_0_3_0, type Release } from '../../compat/releases.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 import {
   assertWorkloadServes,
@@ -19,16 +19,14 @@ import {
   waitUntilReady,
 } from '../upgrade-steps.ts';
 
-/** The two ways back in docs/guides/upgrade.md. The second test continues the first. */
-const skip = noLab ?? noHistory(LAST_RELEASE.commit);
+/** The two ways back in docs/guides/upgrade.md. */
 const [FIRST, SECOND, WORKER] = ['manager-1', 'manager-2', 'worker-1'];
 const STARTS = 'wc -l </data/starts';
 let lab: Lab;
 let checkout: string;
 
-before(async () => {
-  if (skip) return;
-  checkout = checkoutOf(LAST_RELEASE.commit);
+async function startSwarm({ commit }: Release): Promise<void> {
+  checkout = checkoutOf(commit);
   lab = await Lab.up({ managers: 2, workers: 1, checkout });
   await lab.swarmctl(FIRST, 'swarm', 'update', '--dispatcher-heartbeat', '20s');
   await deployWorkload(lab);
@@ -39,8 +37,7 @@ before(async () => {
     await lab.swarmctl(FIRST, 'service', 'create', '--init', ...flags.split(' '), ...command);
   }
   await saveBackup(lab);
-});
-after(() => lab?.down());
+}
 
 async function install(hosts: readonly string[], release?: string): Promise<void> {
   for (const host of hosts) {
@@ -49,41 +46,55 @@ async function install(hosts: readonly string[], release?: string): Promise<void
   }
 }
 
-test('before the last manager is upgraded, a downgrade restarts no container', {
-  skip,
-}, async () => {
+async function assertReturnsInPlace(hosts: readonly string[]): Promise<void> {
   const containers = await runningContainers(lab);
-  await install([SECOND, WORKER]);
-  await install([WORKER, SECOND], checkout);
+  await install(hosts);
+  await install(hosts.toReversed(), checkout);
   await assertWorkloadServes(lab);
   assert.deepEqual(await runningContainers(lab), containers);
+}
+
+describe(`to ${LAST_RELEASE.version}`, { skip: noLab ?? noHistory(LAST_RELEASE.commit) }, () => {
+  before(() => startSwarm(LAST_RELEASE));
+  after(() => lab?.down());
+
+  test('while the required feature level allows it, a downgrade restarts no container', () =>
+    // A higher level can become required as soon as the last manager has it.
+    assertReturnsInPlace(LAST_RELEASE.featureLevel < FEATURE_LEVEL ? [SECOND, WORKER] : lab.hosts));
 });
 
-test('after a route has raised the level, the backup takes the same machines back', {
-  skip,
-}, async () => {
-  await install(lab.hosts);
-  await converges(async () => {
-    const level = await lab.swarmctl(FIRST, 'info', '-f', '{{.Swarm.RequiredFeatureLevel}}');
-    assert.equal(Number(level), FEATURE_LEVEL);
+// The second test continues the first.
+describe('to 0.3.0', { skip: noLab ?? noHistory(RELEASE_0_3_0.commit) }, () => {
+  before(() => startSwarm(RELEASE_0_3_0));
+  after(() => lab?.down());
+
+  test('before the last manager is upgraded, a downgrade restarts no container', () =>
+    assertReturnsInPlace([SECOND, WORKER]));
+
+  test('after a route has raised the level, the backup takes the same machines back', async () => {
+    await install(lab.hosts);
+    await converges(async () => {
+      const level = await lab.swarmctl(FIRST, 'info', '-f', '{{.Swarm.RequiredFeatureLevel}}');
+      assert.ok(Number(level) > RELEASE_0_3_0.featureLevel, level);
+    });
+    const secondId = await lab.swarmctl(SECOND, 'info', '-f', '{{.Swarm.NodeID}}');
+
+    for (const host of [SECOND, FIRST]) await lab.swarmctl(host, 'leave', '--force');
+    for (const host of lab.hosts) await installOn(lab, host, checkout);
+    await recoverBackup(lab);
+    await lab.swarmctl(SECOND, ...(await joinArgs(lab, SECOND, 'manager', FIRST)));
+    await converges(() => lab.swarmctl(FIRST, 'node', 'rm', secondId));
+
+    await waitUntilReady(lab);
+    await assertWorkloadServes(lab);
+    for (const [host, starts] of [
+      [FIRST, 2],
+      [SECOND, 2],
+      [WORKER, 1],
+    ] as const) {
+      await converges(async () =>
+        assert.deepEqual(await inTasks(lab, `db-${host}`, STARTS), [`${host}: ${starts}`]),
+      );
+    }
   });
-  const secondId = await lab.swarmctl(SECOND, 'info', '-f', '{{.Swarm.NodeID}}');
-
-  for (const host of [SECOND, FIRST]) await lab.swarmctl(host, 'leave', '--force');
-  for (const host of lab.hosts) await installOn(lab, host, checkout);
-  await recoverBackup(lab);
-  await lab.swarmctl(SECOND, ...(await joinArgs(lab, SECOND, 'manager', FIRST)));
-  await converges(() => lab.swarmctl(FIRST, 'node', 'rm', secondId));
-
-  await waitUntilReady(lab);
-  await assertWorkloadServes(lab);
-  for (const [host, starts] of [
-    [FIRST, 2],
-    [SECOND, 2],
-    [WORKER, 1],
-  ] as const) {
-    await converges(async () =>
-      assert.deepEqual(await inTasks(lab, `db-${host}`, STARTS), [`${host}: ${starts}`]),
-    );
-  }
 });

@@ -9,21 +9,30 @@ import {
   readOnManager,
 } from '../../compat/state/level-3-checks.ts';
 import { BACKUP_PASSWORD } from '../../compat/state/level-3-workload.ts';
+import { assertStoredRoutesRedirect } from '../../compat/state/level-4-checks.ts';
 import { onEnd } from '../../support/cleanup.ts';
 import { converges, IS_IPV6, Lab, noLab } from '../lab.ts';
-import { boot } from '../released-state-suite.ts';
+import { boot, bootLocked } from '../released-state-suite.ts';
 import { joinArgs } from '../upgrade-steps.ts';
 
 const skip = noLab ?? (IS_IPV6 && 'the fixtures have IPv4 addresses');
 
 for (const fixture of RELEASE_FIXTURES) {
-  const { level3 } = fixture.report();
+  const { level3, level4 } = fixture.report();
   if (!level3) continue;
+
+  if (level4) {
+    test(`the routes of ${fixture.name} are served without a leader`, { skip }, async (t) => {
+      const lab = await bootLocked(fixture);
+      onEnd(t, () => lab.down());
+      await assertStoredRoutesRedirect(lab);
+    });
+  }
 
   test(`the standby copy of ${fixture.name} can be promoted`, { skip }, async (t) => {
     const lab = await boot(fixture);
     onEnd(t, () => lab.down());
-    await assertStandbyPromotes(lab, level3);
+    await assertStandbyPromotes(lab, level3, level4 !== undefined);
   });
 
   test(`fresh machines recover from the repository of ${fixture.name}`, { skip }, async (t) => {

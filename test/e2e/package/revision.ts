@@ -14,7 +14,7 @@ export function packageOf(name: string): string {
 }
 
 /** The path of a release's package, which is built once. */
-export function releasePackage({ commit, version }: Release): string {
+export function releasePackage({ commit, version }: Pick<Release, 'commit' | 'version'>): string {
   return cached(`swarm-ts_${version}_${commit}.deb`, (target) => {
     const source = mkdtempSync(join(CACHE, 'source-'));
     try {
