@@ -86,7 +86,7 @@ export async function bundleTest(file: string, outfile: string): Promise<void> {
     minifyWhitespace: true, // Where all is emulated, reading it takes long. Names stay.
     minifySyntax: true,
     external: ['*.node'],
-    plugins: [nativeBeside],
+    plugins: [nativeBeside((file) => `require('${file}')`)],
     banner: {
       js: "import { createRequire as _r } from 'node:module'; const require = _r(import.meta.url);",
     },
