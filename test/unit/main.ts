@@ -1,37 +1,41 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { runFiles } from '../support/run-files.ts';
-import { matching } from '../support/schedule.ts';
+import { isLongTest, matching } from '../support/schedule.ts';
 
 /**
- * Runs the unit tests, which are compiled already. What a file of tests imports takes longer to load than most
- * take to run: those of one folder share a process, where each file is a suite that runs after the one before.
+ * Runs the unit tests, which are compiled already. Importing the product takes longer than most files take to
+ * run, so the files of a module share a process, as consecutive suites.
  */
 const SOURCES = 'test';
 const COMPILED = 'dist/test';
-/** An emulated guest takes two minutes, and three times that on a slow machine. */
 const FILE_TIMEOUT_MS = 600_000;
-/** For what does not even come to notice that its time is over. */
+/** For a process whose event loop is blocked. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
-/** They take over or measure the process that they run in, or leave the kernel something to do. */
-const ALONE = /\.kernel\.|hostile|^sim\/|^unit\/worker\/engine\//;
+/** These measure their process, or replace its event loop. */
+const ALONE = /\/hostile\.test|^sim\//;
+/** Parts of a module that mostly wait for the kernel and for containers. The first match counts. */
+const SPLIT = {
+  kernel: /\.kernel\./,
+  engine: /^unit\/worker\/engine\/[^/]+$/,
+  'engine-parts': /^unit\/worker\/engine\//,
+};
+/** These groups start first, so that none of them is left alone at the end. */
+const SLOWEST = ['manager', ...Object.keys(SPLIT), 'swarmd'];
 /** Many wait, for time or for other programs. */
 const PROCESSES = 3;
 
-/** By the name of the process, what runs in it. The first ones start first. */
-function groupsOf(files: readonly string[]): Map<string, string[]> {
-  // An emulated virtual machine takes minutes, and more than its share of the processors: one at a time.
-  const guests = files.filter(startsGuest);
-  const groups = new Map(guests.length > 0 ? [['guests', guests]] : []);
-  for (const file of files.filter((file) => !guests.includes(file))) {
-    const name = (ALONE.test(file) ? file : dirname(file)).replaceAll('/', '-');
-    groups.set(name, [...(groups.get(name) ?? []), file]);
-  }
-  return groups;
+function groupOf(file: string): string {
+  if (ALONE.test(file)) return file.replaceAll('/', '-');
+  const [part] = Object.entries(SPLIT).find(([, pattern]) => pattern.test(file)) ?? [];
+  return part ?? file.replace(/^unit\//, '').replace(/\/.*/, '');
 }
 
-function startsGuest(file: string): boolean {
-  return readFileSync(join(SOURCES, file), 'utf8').includes('runInGuest(');
+/** The files of each process, in the order in which the processes start. */
+function groupsOf(files: readonly string[]): [string, string[]][] {
+  const groups = new Map<string, string[]>(SLOWEST.map((name) => [name, []]));
+  for (const file of files) groups.set(groupOf(file), [...(groups.get(groupOf(file)) ?? []), file]);
+  return [...groups].filter(([, members]) => members.length > 0);
 }
 
 function writeGroup(folder: string, name: string, files: readonly string[]): string {
@@ -51,11 +55,14 @@ function writeGroup(folder: string, name: string, files: readonly string[]): str
   return path;
 }
 
+// Loading extra CAs triples the start-up time of Node.js, and no test reaches the internet.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 const all = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
-  .filter((file) => /(?<!\.long)\.test\.ts$/.test(file) && !file.startsWith('e2e/'))
+  .filter((file) => file.endsWith('.test.ts') && !isLongTest(file) && !file.startsWith('e2e/'))
   .sort();
 const files = matching(all, process.argv.slice(2));
 const folder = mkdtempSync(join(COMPILED, 'groups-'));
 process.on('exit', () => rmSync(folder, { recursive: true }));
-const paths = Array.from(groupsOf(files), ([name, members]) => writeGroup(folder, name, members));
+const paths = groupsOf(files).map(([name, members]) => writeGroup(folder, name, members));
 await runFiles({ files: paths, processes: PROCESSES, timeoutMs: PROCESS_TIMEOUT_MS });

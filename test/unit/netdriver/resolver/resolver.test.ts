@@ -56,5 +56,5 @@ test('a container that floods queries and reads no response is throttled', async
   });
   client.destroy();
   resolver.stop();
-  assert.ok(answered > 0 && answered < QUESTIONS, `${answered} answers were kept`);
+  assert.ok(answered > 0 && answered < QUESTIONS, `${answered} answers, then ${client.errored}`);
 });
