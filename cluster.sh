@@ -90,12 +90,12 @@ prepare() {
   (flock 9; bundle) 9<package.json # Several labs may come up at the same time.
 }
 
-# What only backups and tests need. Compiling restic takes minutes.
-prepare_all() {
-  prepare prepare
-  [ -z "${SWARM_LAB_PREPARED:-}" ] || return 0
-  "$REPO/test/support/install-pinned.sh" restic || say "could not install restic; backups need 0.17.1 or later in PATH"
-  (flock 9; compile) 9<package.json
+# Debian 13's restic, since compiling the pinned one takes minutes. install-pinned.sh replaces the link.
+install_restic() {
+  local prefix=${RESTIC%/*}/versions/restic-trixie
+  [ ! -x "$RESTIC" ] || return 0
+  "$REPO/test/support/debian-suite.sh" trixie unpack "$prefix" restic && ln -sf "$prefix/usr/bin/restic" "$RESTIC" ||
+    say "could not install restic; backups need 0.17.1 or later in PATH"
 }
 
 # As the package has them: they start in a third of the time, and what is tested is what is installed.
@@ -106,13 +106,6 @@ bundle() {
   ! is_stale manager/raft/dist/index.js manager/raft || quietly packaging/build.sh raft
   quietly node --import tsx test/support/lab/write-programs.ts dist/programs
   touch dist/programs/swarmd.mjs
-}
-
-compile() {
-  is_stale dist/swarmd/main.js || return 0
-  say "compiling"
-  quietly packaging/build.sh ts npm
-  touch dist/swarmd/main.js
 }
 
 quietly() { "$@" >/tmp/swarm-build.log 2>&1 || { cat /tmp/swarm-build.log >&2; die "the build failed"; }; }
@@ -285,12 +278,13 @@ mount_srv() {
 
 host_pid() { cat "$DIR/hosts/$1/init" 2>/dev/null || true; }
 
+# Proxies and extra CAs are for the machine's network. Loading the CAs triples the start-up time of Node.js.
 in_host() {
   local name=$1 pid; shift
   pid=$(host_pid "$name")
   alive "$pid" || die "$name is off; start it with: ./cluster.sh restart $name"
   nsenter --target "$pid" --net --mount --uts --pid \
-    env -u HTTP_PROXY -u HTTPS_PROXY -u NO_PROXY -u http_proxy -u https_proxy -u no_proxy \
+    env -u HTTP_PROXY -u HTTPS_PROXY -u NO_PROXY -u http_proxy -u https_proxy -u no_proxy -u NODE_EXTRA_CA_CERTS \
       "PATH=$DIR/hosts/$name/bin:$DIR/runtimes/bin:$PATH" SWARM_HOST=unix:///run/swarm/swarmd.sock DOCKER_HOST=unix:///run/swarm/swarmd.sock \
       DOCKER_BUILDKIT=0 "$@"
 }
@@ -569,7 +563,7 @@ case $verb in
   up) up "$@" ;;
   down) down ;;
   status) status ;;
-  prepare) prepare_all ;;
+  prepare) prepare prepare; install_restic ;;
   add) add "$@" ;;
   load) load "$@" ;;
   client) client "$@" ;;

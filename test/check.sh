@@ -14,7 +14,7 @@ shift || true
 case $name in
   sim) compiled dist/test/sim/main.js "$@" ;;
   crash) compiled dist/test/faults/crash/main.js "$@" ;;
-  damage) run test/faults/damage/main.ts "$@" ;;
+  damage) packaging/build.sh ts && run test/faults/damage/main.ts "$@" ;;
   chaos) run test/faults/chaos/main.ts "$@" ;;
   strain) run test/faults/chaos/strain.ts "$@" ;;
   storm) in_lab storm test/faults/storm/main.ts "$@" ;;
@@ -25,7 +25,7 @@ case $name in
   first-release) run --test test/compat/state/upgrade-first-release.ts "$@" ;;
   record-api) in_lab record test/compat/api/record.ts "$@" ;;
   record-state) in_lab compat test/compat/state/write-fixture.ts "$@" ;;
-  encrypted) run test/e2e/encrypted/main.ts "$@" ;;
+  encrypted) test/support/install-packages.sh long && run test/e2e/encrypted/main.ts "$@" ;;
   package) in_lab package test/e2e/package/main.ts "$@" ;;
   npm) in_lab npm test/e2e/package/npm.ts "$@" ;;
   bare-hosts) test/support/install-packages.sh long && in_lab bare test/e2e/package/shell.ts "$@" ;;

@@ -10,10 +10,13 @@ const CACHE = '/var/tmp/swarm-ts-releases';
 const BUILD = `
   [ ! -f "$2/.built" ] || exit 0
   rm -rf "$2" && mkdir "$2" && git archive "$1" | tar -x -C "$2" && cd "$2"
-  npm install --no-save --no-audit --no-fund && npm run --silent build
-  for lab in dist/test/lab dist/test/support/lab; do
-    [ ! -f $lab/write-programs.js ] || node $lab/write-programs.js dist/programs
-  done
+  npm install --no-save --no-audit --no-fund
+  if [ -d test/support/lab ]; then # Since 0.4.0, no test needs the output of tsc.
+    node --import tsx test/support/lab/write-programs.ts dist/programs
+  else
+    npm run --silent build
+    [ ! -d dist/test/lab ] || node dist/test/lab/write-programs.js dist/programs
+  fi
   touch .built`;
 
 /** Why tests cannot get `commit`, as in a shallow clone or a source tarball; undefined if they can. */

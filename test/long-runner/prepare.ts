@@ -31,7 +31,8 @@ export async function prepare(tests: readonly LongTest[]): Promise<void> {
   if (process.getuid?.() !== 0) return run('packaging/build.sh');
   const needs = [...new Set(tests.flatMap((test) => test.needs))];
   run('test/support/install-packages.sh', 'long');
-  run('test/support/install-pinned.sh', ...needs.filter((need) => !PROVIDERS.has(need)));
+  // Labs get the package's restic here, instead of Debian's.
+  run('test/support/install-pinned.sh', 'restic', ...needs.filter((need) => !PROVIDERS.has(need)));
   run('./cluster.sh', 'prepare');
   if (tests.some(({ file }) => entryOf(file) !== file)) run('packaging/build.sh', 'ts');
   if (tests.some(({ startsLab }) => startsLab)) fetchDebianImage('postgres');
