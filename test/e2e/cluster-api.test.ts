@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { converges, image, Lab, lines, noLab, QUICK } from './lab.ts';
 
 /** The cluster API, used as in the tutorials of classic Swarm. */
 const skip = noLab;
@@ -77,7 +77,7 @@ test('a service has an image that was made on one node, and is on a manager too'
   await lab.exec('worker-2', 'sh', '-c', `${archive} | swarmctl import - homemade`);
   await cluster('node', 'update', '--availability', 'pause', 'worker-1');
   const create = ['service', 'create', '--name', 'own', '--constraint', 'node.role==worker'];
-  await cluster(...create, 'homemade', '/busybox', 'sleep', '9999');
+  await cluster(...create, ...QUICK, 'homemade', '/busybox', 'sleep', '9999');
   await cluster('node', 'update', '--availability', 'active', 'worker-1');
   await converges(async () => {
     const images = await cluster('images', '--format', '{{.Services}} {{.Nodes}}');
@@ -126,7 +126,7 @@ test('tasks of services are reached by their slot, and marked when their node is
 }, async () => {
   const loop = 'while :; do echo beat; sleep 1; done';
   const create = ['service', 'create', '--name', 'web', '--constraint', 'node.hostname==worker-2'];
-  await cluster(...create, ALPINE, 'sh', '-c', loop);
+  await cluster(...create, ...QUICK, ALPINE, 'sh', '-c', loop);
   const logs = lab.talk('manager', 'swarmctl', '--cluster', 'logs', '-f', 'web.1');
   await logs.says(/beat\n.*beat/s);
   assert.match(await cluster('exec', 'web.1', 'hostname'), /^[0-9a-f]{12}$/);

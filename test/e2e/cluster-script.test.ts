@@ -3,14 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { converges, image, LAB_NAME, Lab, lines, noLab, script, shell } from './lab.ts';
-import { assertOutput, commandsOf, stepsOf } from './manual-commands.ts';
+import { commandsOf } from './manual-commands.ts';
 
-/** Runs the commands of the README and the tutorial, and checks that `cluster.sh` leaves no trace. */
+/** Runs the commands of the README, and checks that `cluster.sh` leaves no trace. */
 const skip = noLab;
 const [up = '', ...tour] = commandsOf('README.md', './cluster.sh up');
 const down = tour.pop() ?? '';
-/** These commands depend on gossip or on tasks that are stopping, and are safe to repeat. */
-const REPEATABLE = /^curl | (ls|exec|trace|network rm) /;
 let foreignRules = '';
 
 before(async () => {
@@ -101,31 +99,6 @@ test('the quick start of the README scales the demo and reaches it', { skip }, a
     output += `${stdout}\n`;
   }
   assert.match(output, /web\.2 .* Running [\s\S]* converged\nhost=\S+ client=192\.168\.77\.1\n$/);
-});
-
-test('the overlay tutorial prints what the page shows', { skip }, async () => {
-  const steps = stepsOf('docs/guides/lab.md#explore-overlay-networks');
-  assert.ok(steps.length > 10, `${steps.length} steps`);
-  for (const step of steps) {
-    const run = async () => {
-      const { stdout, stderr, code } = await script('exec', step.host, 'sh', '-c', step.command);
-      assert.equal(code, 0, `${step.command}\n${stdout}\n${stderr}`);
-      assertOutput(step, stdout);
-    };
-    await (REPEATABLE.test(step.command) ? converges(run) : run());
-  }
-});
-
-test("the guide's Compose demo builds, migrates and stores a note", { skip }, async () => {
-  let output = '';
-  for (const command of commandsOf('docs/guides/lab.md', 'docs/demo')) {
-    const { stdout, stderr, code } = await shell(command);
-    assert.equal(code, 0, `${command}\n${stdout}\n${stderr}`);
-    output = stdout;
-  }
-  assert.equal(output, 'Notes, version 1\nnone yet');
-  const post = ['-sS', '-H', 'X-Token: demo-token', '-d', 'kept', 'http://192.168.77.13:8000/'];
-  assert.equal((await script('client', 'curl', ...post)).stdout, 'Notes, version 1\n- kept');
 });
 
 test('up again, unknown hosts and unknown verbs are refused with what to do', {

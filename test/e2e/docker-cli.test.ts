@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { converges, image, Lab, lines, noLab, QUICK } from './lab.ts';
 import { Traffic } from './traffic.ts';
 
 /** The real docker CLI, pointed at our sockets with -H, does what it does with Docker. */
@@ -55,7 +55,7 @@ test('network create, ls, inspect', { skip }, async () => {
 
 test('service create converges with the CLI’s own progress', { skip }, async () => {
   const create = ['service', 'create', '--name', 'web', '--replicas', '2', '--publish', '8080:80'];
-  const output = await docker('manager', ...create, '--network', 'net', image('whoami'));
+  const output = await docker('manager', ...create, ...QUICK, '--network', 'net', image('whoami'));
   assert.match(output, /overall progress: 2 out of 2 tasks/);
   assert.match(output, /verify: Service (\w{25} )?converged/);
   assert.match(await docker('manager', 'service', 'ls'), /web\s+replicated\s+2\/2/);
@@ -69,13 +69,14 @@ test('service create converges with the CLI’s own progress', { skip }, async (
 test('service scale, update and logs', { skip }, async () => {
   assert.match(await docker('manager', 'service', 'scale', 'web=3'), /web scaled to 3/);
   const update = ['service', 'update', '--env-add', 'A=b', '--update-parallelism', '3'];
-  assert.match(await docker('manager', ...update, 'web'), /converged/);
+  assert.match(await docker('manager', ...update, '--update-monitor', '2s', 'web'), /converged/);
   await docker(
     'manager',
     'service',
     'create',
     '--name',
     'talker',
+    ...QUICK,
     '--replicas',
     '2',
     image('busybox'),
@@ -109,7 +110,7 @@ test('an update loses no request, though its servers listen late and have no hea
 test('a service on the network host sees the interfaces of its node', { skip }, async () => {
   const create = ['service', 'create', '-d', '--name', 'onhost', '--network', 'host'];
   const there = ['--constraint', 'node.hostname==worker-1', image('busybox')];
-  await docker('manager', ...create, ...there, 'sh', '-c', 'ip address; sleep 3600');
+  await docker('manager', ...create, ...QUICK, ...there, 'sh', '-c', 'ip address; sleep 3600');
   await converges(async () => {
     const logs = await docker('manager', 'service', 'logs', '--raw', 'onhost');
     assert.match(logs, /inet 192\.168\.77\.12\//);
@@ -174,7 +175,7 @@ test('an image of one’s own: build, a service of it on every node, push', {
       const name = `${client}-app`;
       assert.match(await run('build', '-t', name, folder), /Successfully tagged \S+-app:latest/);
       // No registry has it.
-      await run('service', 'create', '--name', client, '--mode', 'global', name);
+      await run('service', 'create', ...QUICK, '--name', client, '--mode', 'global', name);
       await converges(async () => {
         const logs = lines(await run('service', 'logs', '--raw', client));
         assert.deepEqual(logs, ['copied built', 'copied built']);
@@ -224,7 +225,7 @@ test('a bridge of the swarm is one on each node', { skip }, async () => {
   await docker('manager', 'network', 'create', '--scope', 'swarm', '-d', 'bridge', 'here');
   const create = ['service', 'create', '--name', 'pair', '--replicas', '4', '--network', 'here'];
   const loop = 'while :; do ping -c 1 -W 1 pair && echo found; sleep 1; done';
-  await docker('manager', ...create, image('busybox'), 'sh', '-c', loop);
+  await docker('manager', ...create, ...QUICK, image('busybox'), 'sh', '-c', loop);
   for (const host of lab.hosts) {
     const [network] = JSON.parse(await docker(host, 'network', 'inspect', 'here'));
     assert.equal(network.Scope, 'swarm');

@@ -25,6 +25,9 @@ export const CLIENT_ADDRESS = IS_IPV6 ? 'fd77::1' : '192.168.77.1';
 export const REGISTRY = `${inUrl(CLIENT_ADDRESS)}:5000`;
 export const image = (name: string): string => `${REGISTRY}/${name}`;
 
+/** Flags of `service create` that save the default 5 s of monitoring and 10 s of grace period. */
+export const QUICK = ['--update-monitor', '100ms', '--stop-signal', 'KILL'] as const;
+
 export interface LabOptions {
   readonly managers?: number;
   readonly workers?: number;

@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict';
+import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
+import { createRootCa } from '../../manager/access/ca/pki/root-ca.ts';
 import { Callers } from '../faults/chaos/callers.ts';
 import { settled } from '../faults/chaos/managers.ts';
 import { seededRandom } from '../support/seeded-random.ts';
+import { startSigner } from './external-ca.ts';
 import { converges, image, Lab, lines, noLab } from './lab.ts';
 
-/** Three managers: any of them may die. */
+/** Three managers: failover, the CA, autolock and recovery. `long/` has thorough tests of the last three. */
 const skip = noLab;
 let lab: Lab;
+
+const swarmctl = (host: string, line: string) => lab.swarmctl(host, ...line.split(' '));
 
 before(async () => {
   if (!skip) lab = await Lab.up({ managers: 3, workers: 0 });
@@ -83,4 +88,46 @@ test('a manager can be demoted and promoted again', { skip }, async () => {
   });
   await lab.swarmctl('manager-1', 'node', 'promote', 'manager-3');
   await lab.reach(...lab.hosts);
+});
+
+test('the root CA rotates to an external one and back, with the tokens', { skip }, async (t) => {
+  const root = () => swarmctl('manager-2', 'ca');
+  const token = () => swarmctl('manager-2', 'join-token -q worker');
+  const firstToken = await token();
+  const external = await createRootCa(Date.now());
+  const signer = await startSigner(external, await root());
+  t.after(() => signer.stop());
+  const file = '/run/external-root.crt';
+  await writeFile(lab.file('manager-1', file), external.certificatePem);
+  const flags = `--ca-cert ${file} --external-ca protocol=cfssl,url=${signer.url},cacert=${file}`;
+  assert.match(await swarmctl('manager-1', `ca --rotate ${flags}`), /TLS certificates: +3\/3/);
+  assert.equal(await root(), external.certificatePem.trim());
+  assert.notEqual(await token(), firstToken);
+
+  await swarmctl('manager-1', 'ca --rotate --quiet');
+  assert.notEqual(await root(), external.certificatePem.trim());
+  await lab.reach(...lab.hosts);
+});
+
+test('with autolock, a restarted manager waits for the unlock key', { skip }, async () => {
+  await swarmctl('manager-1', 'swarm update --autolock');
+  const key = await swarmctl('manager-1', 'swarm unlock-key -q');
+  const keyFile = lab.stateFile('manager-3', 'swarm/certificates/swarm-node.key');
+  await converges(async () => assert.match(await readFile(keyFile, 'utf8'), /ENCRYPTED/));
+  await lab.verb('restart', 'manager-3');
+  const state = () => swarmctl('manager-3', 'info --format {{.Swarm.LocalNodeState}}');
+  await converges(async () => assert.equal(await state(), 'locked'));
+  const unlock = (text: string) => lab.docker('manager-3', ['swarm', 'unlock'], `${text}\n`);
+  assert.match((await unlock(`SWMKEY-1-${'A'.repeat(43)}`)).stderr, /invalid key provided/);
+  assert.equal((await unlock(key)).code, 0);
+  await lab.reach(...lab.hosts);
+});
+
+test('a lone survivor saves a backup, and recovers the swarm', { skip }, async () => {
+  await Promise.all(['manager-1', 'manager-3'].map((host) => lab.verb('poweroff', host)));
+  const saved = await swarmctl('manager-2', 'swarm backup --local -o /run/backup.tar');
+  assert.match(saved, /Saved and verified .*3 nodes/s);
+  assert.match(await swarmctl('manager-2', 'swarm recover --yes'), /is its only manager/);
+  await converges(() => swarmctl('manager-2', 'service scale --detach web=1'));
+  assert.equal(await lab.leader('manager-2'), 'manager-2');
 });

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { onEnd, tempDir } from '../support/cleanup.ts';
 import { launch, Tab } from './dashboard/browser.ts';
 import { Tunnel } from './dashboard/tunnel.ts';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { converges, image, Lab, lines, noLab, QUICK } from './lab.ts';
 import { startWebhookReceiver } from './webhook-receiver.ts';
 
 /** One short test of each feature for access control and diagnosis. `long/` has the thorough ones. */
@@ -25,7 +25,11 @@ before(async () => {
   lab = await Lab.up({ workers: 1 });
   await swarmctl('network create -d overlay --attachable app');
   const flags = '--network app -p 8080:80 --api-socket viewer --constraint node.role==worker';
-  await swarmctl(`service create --name web ${flags} -e PASSWORD=canary ${image('whoami')}`);
+  await swarmctl(
+    `service create --name web ${flags} -e PASSWORD=canary`,
+    ...QUICK,
+    image('whoami'),
+  );
 });
 after(() => lab?.down());
 
@@ -117,7 +121,7 @@ test('trace and doctor pass a working network, and find a closed port', { skip }
       assert.equal(code, 1);
     });
   }
-  await swarmctl('service update --publish-rm 81 --update-monitor 100ms web');
+  await swarmctl('service update --publish-rm 81 web');
 });
 
 test("why passes a healthy service, and shows a crash's exit code and log", { skip }, async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { askingDatagrams, serveDatagrams } from './datagrams.ts';
 import { onEach } from './families.ts';
-import { CLIENT_ADDRESS, converges, IS_IPV6, image, Lab, lines, noLab } from './lab.ts';
+import { CLIENT_ADDRESS, converges, IS_IPV6, image, Lab, lines, noLab, QUICK } from './lab.ts';
 
 /** Default and own overlay networks, and what they look like inside. The steps build on each other. */
 const skip = noLab;
@@ -74,6 +74,7 @@ test('the tasks of a service spread over the nodes', { skip }, async () => {
       'create',
       '--name',
       `my-${name}`,
+      ...QUICK,
       '--publish',
       `target=80,published=${port}`,
       `--replicas=${replicas}`,
@@ -111,6 +112,7 @@ test('a host without a task answers too, and the task sees the address of the cl
     'create',
     '--name',
     'who',
+    ...QUICK,
     '--publish',
     '8080:80',
     '--publish',

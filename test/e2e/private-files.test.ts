@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { image, Lab, lines, noLab } from './lab.ts';
+import { image, Lab, lines, noLab, QUICK } from './lab.ts';
 
 const PID_FILE = '/run/swarm/swarmd.pid';
 
@@ -26,7 +26,7 @@ describe('what the daemon keeps is for root alone', { skip: noLab }, () => {
     await ctl('config', 'create', 'canary', '/etc/hostname').catch(() => undefined);
     await ctl('run', '-d', '-e', 'CANARY=1', '-v', 'data:/data', image('whoami'));
     const files = ['--secret', 'canary', '--config', 'canary', '-e', 'CANARY=1'];
-    await ctl('service', 'create', ...files, image('whoami'));
+    await ctl('service', 'create', ...QUICK, ...files, image('whoami'));
   }
 
   async function nothingIsOpen(): Promise<void> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
 import { Conversation } from './conversation.ts';
-import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab } from './lab.ts';
+import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab, QUICK } from './lab.ts';
 import { LoadedService } from './load/loaded-service.ts';
 
 /** One short test of each feature of services, jobs and volumes. `long/` has the thorough ones. */
@@ -39,8 +39,7 @@ after(() => lab?.down());
 
 /** Creates an idle service for the duration of a test. */
 async function create(t: TestContext, name: string, flags: string): Promise<void> {
-  const fast = '--stop-signal KILL --update-monitor 100ms';
-  await swarmctl(`service create --name ${name} ${fast} ${flags} ${BUSYBOX} sleep 1d`);
+  await swarmctl(`service create --name ${name} ${flags}`, ...QUICK, BUSYBOX, 'sleep', '1d');
   t.after(() => swarmctl(`service rm ${name}`));
 }
 

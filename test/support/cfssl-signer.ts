@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import type { TLSSocket } from 'node:tls';
 import { splitPemBundle } from '../../common/formats/pem.ts';
+import { withPort } from '../../common/net/ip-port.ts';
 import { parseRequest, type RootCa } from '../../manager/access/ca/pki/root-ca.ts';
 import {
   createCertificateRequest,
@@ -89,7 +90,7 @@ export class CfsslSigner {
 
   get url(): string {
     const { port } = this.#server.address() as AddressInfo;
-    return `https://${this.#host}:${port}/api/v1/cfssl/sign`;
+    return `https://${withPort(this.#host, port)}/api/v1/cfssl/sign`;
   }
 
   async #answer(body: string): Promise<Answer> {

@@ -16,11 +16,11 @@ SNAPSHOTS=(mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs mkfs.btrfs:btrfs-progs /usr/bin
 CLOCKS=('/usr/lib/*/faketime/libfaketimeMT.so.1:libfaketime')
 BENCH=(/usr/bin/time:time iperf3:iperf3 wrk:wrk chromium:chromium rsync:rsync)
 TESTS=(ssh:openssh-client git:git shellcheck:shellcheck bzip2:bzip2 xz:xz-utils zstd:zstd script:bsdutils setcap:libcap2-bin
-  /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase
-  "$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
-  /usr/bin/docker-compose:docker-compose chromium:chromium certutil:libnss3-tools mke2fs:e2fsprogs
+  /etc/ssl/certs/ca-certificates.crt:ca-certificates /etc/protocols:netbase chromium:chromium mke2fs:e2fsprogs
   xfs_io:xfsprogs)
-[ "$(uname -m)" != x86_64 ] || TESTS+=(qemu-system-x86_64:qemu-system-x86)
+LONG=("$PYTHON/ansible_collections/community/docker:ansible" "$PYTHON/docker:python3-docker"
+  /usr/bin/docker-compose:docker-compose certutil:libnss3-tools debootstrap:debootstrap systemd-nspawn:systemd-container jq:jq)
+[ "$(uname -m)" != x86_64 ] || LONG+=(qemu-system-x86_64:qemu-system-x86)
 # The engine loads a profile where the kernel has AppArmor.
 ! grep -qs Y /sys/module/apparmor/parameters/enabled || LAB+=(apparmor_parser:apparmor)
 
@@ -35,7 +35,7 @@ case ${1:-} in
   *) echo "usage: $0 lab|clocks|tests|long|host|arm64|wine|bench" >&2; exit 2 ;;
 esac
 [[ $1 != long && $1 != bench ]] || wanted+=("${SNAPSHOTS[@]}")
-[ "$1" != long ] || wanted+=(debootstrap:debootstrap systemd-nspawn:systemd-container jq:jq)
+[ "$1" != long ] || wanted+=("${LONG[@]}")
 
 PATH=$PATH:/usr/sbin:/sbin:$TOOLS
 has() { case $1 in /*) compgen -G "$1" ;; *) command -v "$1" ;; esac >/dev/null; }
@@ -67,7 +67,7 @@ needs_kernel() {
   [ -z "$name" ] || [ ! -d "/var/tmp/swarm-linux/$name" ]
 }
 if [ ${#missing[@]} = 0 ]; then
-  [[ $1 != tests && $1 != long ]] || ! needs_kernel || apt-get update -qq || true
+  [ "$1" != long ] || ! needs_kernel || apt-get update -qq || true
   exit 0
 fi
 

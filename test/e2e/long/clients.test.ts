@@ -1,10 +1,11 @@
+// @covers swarmd/api/routes swarmd/api/convert
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { Lab, lines, noLab } from './lab.ts';
+import { Lab, lines, noLab } from '../lab.ts';
 
 /** Clients of Docker's API that know nothing of us: what their users wrote for Docker works here. */
-const FILES = fileURLToPath(new URL('./clients', import.meta.url));
+const FILES = fileURLToPath(new URL('../clients', import.meta.url));
 /** That of Debian's packages, whatever else is on the PATH. */
 const PYTHON = '/usr/bin/python3';
 const skip = noLab;

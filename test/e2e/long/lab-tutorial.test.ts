@@ -1,7 +1,8 @@
+// @covers docs/guides/lab.md swarmctl/stack
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { type CommandResult, converges, noLab, script, shell } from './lab.ts';
-import { assertOutput, blocks, commandsOf, stepsOf } from './manual-commands.ts';
+import { type CommandResult, converges, noLab, script, shell } from '../lab.ts';
+import { assertOutput, blocks, commandsOf, stepsOf } from '../manual-commands.ts';
 
 const PAGE = 'docs/guides/lab.md#create-a-swarm-by-hand';
 const TOKEN = /SWMTKN\S+/;

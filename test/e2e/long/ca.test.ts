@@ -1,24 +1,13 @@
+// @covers manager/access/ca swarmd/membership swarmctl/cluster/swarm swarmctl/commands/swarm
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { after, before, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
-import { createRootCa, type RootCa } from '../../manager/access/ca/pki/root-ca.ts';
-import {
-  type CommandResult,
-  converges,
-  image,
-  LAB_NAME,
-  Lab,
-  lines,
-  noLab,
-  SCRIPT,
-} from './lab.ts';
-import { Traffic } from './traffic.ts';
+import { createRootCa } from '../../../manager/access/ca/pki/root-ca.ts';
+import { startSigner } from '../external-ca.ts';
+import { type CommandResult, converges, image, Lab, lines, noLab } from '../lab.ts';
+import { Traffic } from '../traffic.ts';
 
 const skip = noLab;
 const PORT = 8080;
-const CLIENT = '192.168.77.1';
 let lab: Lab;
 let traffic: Traffic;
 
@@ -211,28 +200,6 @@ test('an external CA signs for the swarm, and the swarm again for itself', { ski
   await lab.swarmctl('manager-2', 'ca', '--rotate', '--quiet');
   assert.deepEqual(await tlsStatus(), Array(4).fill('Ready'));
 });
-
-/** On the machine outside the swarm. */
-async function startSigner(external: RootCa, swarmRoot: string) {
-  const main = fileURLToPath(new URL('../support/cfssl-main.ts', import.meta.url));
-  const { certificatePem, keyPem } = external;
-  const clients = `${swarmRoot}\n${certificatePem}`;
-  const signer = JSON.stringify({ root: certificatePem, key: keyPem, clients });
-  const args = ['client', process.execPath, '--import', 'tsx', main, CLIENT, '8888'];
-  const child = spawn(SCRIPT, args, {
-    env: { ...process.env, SWARM_LAB: LAB_NAME, SIGNER: signer },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const ended = once(child, 'exit');
-  const stop = () => {
-    child.stdin.end();
-    return ended;
-  };
-  const died = ended.then(() => assert.fail('the signer did not start'));
-  const [first] = await Promise.race([once(child.stdout, 'data'), died]);
-  died.catch(() => undefined);
-  return { url: String(first).trim(), stop };
-}
 
 interface SwarmObject {
   readonly RootRotationInProgress: boolean;

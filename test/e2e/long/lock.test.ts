@@ -1,9 +1,10 @@
+// @covers manager/access/ca/keys manager/cluster swarmd/membership swarmctl/commands/swarm
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { systemRandom } from '../../common/base/random.ts';
-import { KeyFile } from '../../manager/access/ca/keys/key-file.ts';
-import { parseUnlockKey } from '../../manager/access/ca/keys/unlock-key.ts';
-import { type CommandResult, converges, image, Lab, noLab } from './lab.ts';
+import { systemRandom } from '../../../common/base/random.ts';
+import { KeyFile } from '../../../manager/access/ca/keys/key-file.ts';
+import { parseUnlockKey } from '../../../manager/access/ca/keys/unlock-key.ts';
+import { type CommandResult, converges, image, Lab, noLab } from '../lab.ts';
 
 const LOCKED =
   'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.';

@@ -1,7 +1,8 @@
+// @covers netdriver/overlay netdriver/sandbox netdriver/resolver worker/engine/network
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { onEach } from './families.ts';
-import { converges, image, Lab, lines, noLab } from './lab.ts';
+import { onEach } from '../families.ts';
+import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /** Standalone containers on attachable networks, aliases, connect and disconnect. */
 const skip = noLab;

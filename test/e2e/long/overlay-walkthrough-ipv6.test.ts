@@ -2,4 +2,4 @@
 
 /** The same walkthrough on IPv6-only hosts. */
 process.env['SWARM_E2E_IPV6'] = '1';
-await import('../standalone-walkthrough.test.ts');
+await import('../overlay-walkthrough.test.ts');

@@ -1,3 +1,0 @@
-/** The same walkthrough on IPv6-only hosts. */
-process.env['SWARM_E2E_IPV6'] = '1';
-await import('./overlay-walkthrough.test.ts');
