@@ -25,7 +25,8 @@ describe('the second week: traffic', { skip: noLab }, () => {
 
   test('a canary rejects a release with a broken page, and promotes its fix', async (t) => {
     await week.deployFirst(t);
-    override({ 'x-canary': { steps: [50], interval: '10s' } });
+    // A verdict needs 50 requests to each version, which takes a while on a busy machine.
+    override({ 'x-canary': { steps: [50], interval: '30s' } });
     week.release(2, 'return 1 / 0');
     const failures = await week.visited(async () =>
       assert.match(await week.swarmctl(t, 'stack deploy', 1), /the new version failed/),
