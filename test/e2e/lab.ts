@@ -109,7 +109,7 @@ export class Lab {
         ? ['manager']
         : Array.from({ length: count }, (_, i) => `${role}-${i + 1}`);
     const lab = new Lab([...names('manager', managers), ...names('worker', workers)], options);
-    if (process.env['NODE_TEST_CONTEXT']) Lab.#downOnTimeout(lab);
+    if (process.env['NODE_TEST_CONTEXT']) Lab.#downOnSignal(lab);
     await lab.#script(['down']);
     if (!process.env['SWARM_LAB_PREPARED']) await lab.verb('prepare');
     await lab.verb(...args);
@@ -117,14 +117,15 @@ export class Lab {
     return lab;
   }
 
-  /** The runner ends a file that times out with SIGTERM, which skips its hooks. Its lab would slow all later files. */
-  static #downOnTimeout(lab: Lab): void {
+  /** A file's timeout and Ctrl-C skip its hooks. Its lab would slow all later files. */
+  static #downOnSignal(lab: Lab): void {
     if (Lab.#started.size === 0) {
-      process.once('SIGTERM', () => {
+      const down = () => {
         for (const env of Lab.#started.values())
           spawnSync(SCRIPT, ['down'], { env: labEnv(env), stdio: 'ignore', timeout: STEP_MS });
         process.exit(1);
-      });
+      };
+      process.once('SIGTERM', down).once('SIGINT', down);
     }
     Lab.#started.set(lab.name, lab.#env);
   }
