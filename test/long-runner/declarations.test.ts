@@ -43,6 +43,18 @@ test('every need can be installed', () => {
   );
 });
 
+test('a long test says what it covers, unless it imports the code that it tests', () => {
+  const undeclared = tests.filter(
+    ({ covers, startsLab, inputs }) =>
+      covers.length === 0 && (startsLab || ![...inputs].some(isProduct)),
+  );
+  assert.deepEqual(
+    undeclared.map(({ file }) => file),
+    [],
+    'add a line "// @covers DIRECTORY..."',
+  );
+});
+
 test('every directory of the product is covered by a long test', () => {
   const declared = [...new Set([...SHARED, ...tests.flatMap(({ covers }) => covers)])];
   const product = graph.files.filter(isProduct);
@@ -52,5 +64,13 @@ test('every directory of the product is covered by a long test', () => {
     [...directories].filter((path) => !covered.some((file) => isBelow(file, path))),
     [],
     'name it after "// @covers" in a long test that exercises it',
+  );
+});
+
+test('no helper makes a long test depend on the whole daemon', () => {
+  const selectedByAll = tests.filter(({ inputs }) => inputs.has('swarmd/main.ts'));
+  assert.deepEqual(
+    selectedByAll.map(({ file }) => file),
+    [],
   );
 });

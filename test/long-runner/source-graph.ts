@@ -68,7 +68,11 @@ export class SourceGraph {
   }
 
   #resolve(file: string, name: string, isPath: boolean): string[] {
-    const candidates = [join(dirname(file), name), WORKSPACES.get(name) ?? name];
+    const workspace = WORKSPACES.get(name);
+    if (workspace) return [workspace];
+    // The bundler names the programs' entry points, which would make its users use everything.
+    const isEntryPoint = isProduct(file) && isProduct(name);
+    const candidates = [join(dirname(file), name), ...(isEntryPoint ? [] : [name])];
     for (const path of candidates.map((each) => each.replace(/\/$/, ''))) {
       if (this.#files.has(path)) return [path];
       if (!isPath) continue;

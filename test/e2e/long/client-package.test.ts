@@ -1,4 +1,4 @@
-// @covers packaging/client
+// @covers packaging/client swarmctl/cli
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
