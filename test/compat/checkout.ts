@@ -10,10 +10,13 @@ const CACHE = '/var/tmp/swarm-ts-releases';
 const BUILD = `
   [ ! -f "$2/.built" ] || exit 0
   rm -rf "$2" && mkdir "$2" && git archive "$1" | tar -x -C "$2" && cd "$2"
-  npm install --no-save --no-audit --no-fund
+  install_packages() { npm install --no-save --no-audit --no-fund; }
   if [ -d test/support/lab ]; then # Since 0.4.0, no test needs the output of tsc.
+    cp -a "$OLDPWD/node_modules/." node_modules # npm then replaces only the packages that differ.
+    install_packages
     node --import tsx test/support/lab/write-programs.ts dist/programs
   else
+    install_packages
     npm run --silent build
     [ ! -d dist/test/lab ] || node dist/test/lab/write-programs.js dist/programs
   fi
