@@ -6,6 +6,8 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   all: [
     26364026, // a repeated move removed the record that the source's late report needed
   ],
-  data: [],
+  data: [
+    1101340421, // the user did not adopt a volume whose predecessor's removal a recovery had lost
+  ],
   load: [],
 };

@@ -47,6 +47,8 @@ export class Responses {
     const isAmbiguous = (volume: string) =>
       new Set(copiesOf(volume).map(({ origin, host }) => origin || host)).size > 1 ||
       (message.includes('replaced by other data') && wasGivenUp(volume)) ||
+      // Recovered managers may have missed the removal of the volume's predecessor.
+      (this.#hasRecovered && message.includes('use another copy') && wasGivenUp(volume)) ||
       this.#rewinds.volumes.has(volume) ||
       (this.#hasRecovered && message.includes('lost with the former cluster')) ||
       (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
