@@ -1,12 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  FAILING,
-  GOOD,
-  isFailed,
-  runReleases,
-  SLOW,
-} from './releases.ts';
+import { FAILING, GOOD, isFailed, runReleases, SLOW } from './releases.ts';
 
 const RUNS = Number(process.env.SWARM_CANARY_RUNS ?? 500);
 const RELIABLE_FROM_RPS = 100;
