@@ -35,7 +35,8 @@ test('a container that floods queries and reads no response is throttled', async
       containerId: 'one',
       netns: '',
       view: { tables: () => [], upstreams: () => [], keepSingleLabels: false },
-      idleMs: 200,
+      // Real time: after a longer stall, the timer would fire before the first read.
+      idleMs: 3_000,
     },
   );
   const { tcpPort } = await resolver.start();
