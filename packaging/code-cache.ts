@@ -1,5 +1,8 @@
 // Part of the CLI's launcher: the files of V8's code cache. Each has the chunks that one `import()` loaded.
 // A line of JSON lists their names and lengths, and their sources and bytecode follow.
+//
+// V8 crashes on damaged bytecode, so a file has all that twice. Comparing the halves is several times
+// faster than loading node:zlib for a checksum.
 import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -19,10 +22,12 @@ export function cachePath(directory: string, entry: string): string {
   return `${directory}/${entry}.${process.version}-${process.arch}`;
 }
 
-/** Undefined if the file is missing or truncated. */
+/** Undefined if the file is missing or damaged. */
 export function readCache(path: string): Map<string, CachedChunk> | undefined {
   try {
-    const data = readFileSync(path);
+    const file = readFileSync(path);
+    const data = file.subarray(0, file.length >> 1);
+    if (!data.equals(file.subarray(data.length))) return undefined;
     let end = data.indexOf('\n') + 1;
     const header: Header = JSON.parse(data.toString('latin1', 0, end));
     const take = (bytes: number) => {
@@ -32,13 +37,12 @@ export function readCache(path: string): Map<string, CachedChunk> | undefined {
     const chunks = new Map<string, CachedChunk>();
     for (const [name, source, bytecode] of header)
       chunks.set(name, { source: take(source), bytecode: take(bytecode) });
-    return end === data.length ? chunks : undefined;
+    return chunks;
   } catch {
     return undefined;
   }
 }
 
-/** Atomic and synced, because V8 does not verify a checksum. */
 export function writeCache(path: string, chunks: ReadonlyMap<string, CachedChunk>): void {
   const header: Header = Array.from(chunks, ([name, { source, bytecode }]) => {
     return [name, source.length, bytecode.length];
@@ -48,7 +52,7 @@ export function writeCache(path: string, chunks: ReadonlyMap<string, CachedChunk
   const temporary = `${path}.${process.pid}`;
   try {
     removeOldFiles(dirname(path));
-    writeFileSync(temporary, data, { mode: 0o600, flush: true });
+    writeFileSync(temporary, Buffer.concat([data, data]), { mode: 0o600 });
     renameSync(temporary, path);
   } catch {
     removeCache(temporary);

@@ -162,6 +162,18 @@ test('the code cache is written once, and replaced when it is truncated', async 
   }
 });
 
+test('a damaged code cache is replaced', async () => {
+  const home = newHome();
+  const first = await swarmctl(home, 'node ls');
+  const written = cacheInodes(home);
+  for (const path of written.keys()) {
+    const data = fs.readFileSync(path);
+    fs.writeFileSync(path, data.fill(0, data.length >> 2, data.length >> 1));
+  }
+  assert.deepEqual(await swarmctl(home, 'node ls'), first);
+  for (const [path, inode] of written) assert.notEqual(fs.statSync(path).ino, inode);
+});
+
 test('a cache that V8 rejects is replaced', async () => {
   const home = newHome();
   const first = await swarmctl(home, 'node ls');
@@ -233,6 +245,15 @@ test('--debug prints the stack of an unexpected error, which maps to the sources
     assert.match(mapped, /at async runCommandLine \(swarmctl\/program\.ts:\d+:\d+\)/);
   }
   assert.doesNotMatch(await failure('--debug node inspect nobody'), /\n +at /);
+});
+
+test('a response that is not JSON names the request', async (t) => {
+  const proxy = await FakeEngine.start();
+  t.after(() => proxy.stop());
+  proxy.serve({ 'GET /services': { body: '<html>' } });
+  await assert.rejects(swarmctl(newHome(), `-H ${proxy.host} service ls`), {
+    stderr: /^the response to GET \/services is not JSON/,
+  });
 });
 
 test('no shebang lets Node.js read the --env-file of a command', async () => {
