@@ -226,7 +226,13 @@ export class ApiClient {
         throw options.signal?.aborted ? options.signal.reason : error;
       }),
     );
-    return (body.trim() === '' ? undefined : parseJson(body)) as T;
+    try {
+      return (body.trim() === '' ? undefined : parseJson(body)) as T;
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      const advice = 'Check that the host is a swarmd, and not a proxy or another server.';
+      throw new CliError(`the response to ${method} ${path} is not JSON. ${advice}`);
+    }
   }
 
   #send<T>(
