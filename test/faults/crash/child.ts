@@ -6,7 +6,9 @@ const LIFE_LIMIT_MS = 120_000;
 
 /** Runs `program` with a task until it is killed, as it is to be; throws when it ends otherwise. */
 export async function runToEnd(program: string, taskPath: string): Promise<void> {
-  const child = fork(program, [taskPath], { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  // test:long runs under tsx, which would multiply the start-up time of a compiled child.
+  const execArgv = String(program).endsWith('.ts') ? process.execArgv : [];
+  const child = fork(program, [taskPath], { execArgv, stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
   let errors = '';
   child.stderr?.on('data', (data: Buffer) => {
     errors += data.toString();

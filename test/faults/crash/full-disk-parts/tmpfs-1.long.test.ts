@@ -1,0 +1,3 @@
+import { describeFullDisk } from '../full-disk-suite.ts';
+
+describeFullDisk('tmpfs', 1);

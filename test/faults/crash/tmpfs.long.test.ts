@@ -1,3 +1,0 @@
-import { describeFullDisk } from './full-disk-suite.ts';
-
-describeFullDisk('tmpfs');
