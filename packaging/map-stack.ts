@@ -21,6 +21,8 @@ if (paths.size === 0) {
   process.exit(2);
 }
 const maps = new Map<string, SourceMap>();
+// A reader such as `head` may leave early.
+process.stdout.on('error', () => process.exit(1));
 
 for await (const line of createInterface(process.stdin))
   console.log(line.replace(POSITION, inSource));
