@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import type { Random } from '../../../../common/base/random.ts';
 import { HOST, type LinkOp } from '../../../../netdriver/kernel/types.ts';
-import { Resolver } from '../../../../netdriver/resolver/resolver.ts';
 import { GossipPort } from '../../../../proto/gen/swarm/gossip.ts';
 import { seededRandom } from '../../../support/seeded-random.ts';
 import { settle } from '../../../support/virtual-clock.ts';
@@ -15,11 +14,8 @@ import {
 } from '../support/builders.ts';
 import type { FakeKernel } from '../support/fake-kernel.ts';
 import { FakeNode } from '../support/fake-node.ts';
+import { useFakeResolver } from '../support/fake-tasks.ts';
 import { GossipBus } from '../support/gossip-bus.ts';
-
-// Name servers need real sockets.
-Resolver.prototype.start = async () => ({ udpPort: 1, tcpPort: 2 });
-Resolver.prototype.stop = () => {};
 
 const back = overlayNetwork('back', {
   subnets: [
@@ -29,6 +25,7 @@ const back = overlayNetwork('back', {
 });
 
 describe('what others change in the kernel', () => {
+  useFakeResolver();
   const nodes: FakeNode[] = [];
   after(() => {
     for (const node of nodes) node.remove();

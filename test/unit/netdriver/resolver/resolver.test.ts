@@ -35,8 +35,7 @@ test('a container that floods queries and reads no response is throttled', async
       containerId: 'one',
       netns: '',
       view: { tables: () => [], upstreams: () => [], keepSingleLabels: false },
-      // Real time: after a longer stall, the timer would fire before the first read.
-      idleMs: 3_000,
+      idleMs: 200,
     },
   );
   const { tcpPort } = await resolver.start();

@@ -10,16 +10,20 @@ export const back = overlayNetwork('back');
 export const web = { id: 'web', name: 'web', virtualIp: '10.0.1.2' };
 const ingressPorts = [GossipPort.fromPartial({ publishedPort: 80, targetPort: 8080 })];
 
-/** Returns a factory of started nodes, which are removed after the calling suite. */
-export function useFakeNodes(): (index?: number, bus?: GossipBus) => Promise<FakeNode> {
-  const nodes: FakeNode[] = [];
+/** For the calling suite only. The DNS resolver needs real sockets, and has its own tests. */
+export function useFakeResolver(): void {
   before(() => {
-    // The DNS resolver needs real sockets, and has its own tests.
     mock.method(Resolver.prototype, 'start', async () => ({ udpPort: 1, tcpPort: 2 }));
     mock.method(Resolver.prototype, 'stop', () => {});
   });
+  after(() => mock.reset());
+}
+
+/** Returns a factory of started nodes, which are removed after the calling suite. */
+export function useFakeNodes(): (index?: number, bus?: GossipBus) => Promise<FakeNode> {
+  const nodes: FakeNode[] = [];
+  useFakeResolver();
   after(() => {
-    mock.restoreAll();
     for (const node of nodes) node.remove();
   });
   return async (index, bus) => {
