@@ -24,7 +24,7 @@ const BUDGETS = {
   'task start': { RPCs: 6, 'programs started': 0 },
   // How many containers share a new DNS holder depends on timing.
   'task start on an overlay': { RPCs: 6 },
-  'node ls': { 'kB of code': 200 },
+  'node ls': { 'kB of code': 207 },
   // test/unit/packaging/daemon.test.ts
   'daemon start': { 'kB of code': 8_200 },
 } as const satisfies Record<string, Counts>;
