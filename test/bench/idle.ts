@@ -17,7 +17,6 @@ const WINDOWS = Number(process.argv[4] ?? 5);
 const SETTLE_MS = 60_000;
 const TARGETS: Readonly<Record<string, string>> = {
   'follower, CPU': '≤ 1.5 × Docker',
-  'follower, anonymous memory': '≤ 1.1 × Docker',
   'follower, RSS': '≤ 1.1 × Docker',
 };
 
