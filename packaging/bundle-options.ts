@@ -10,6 +10,7 @@ export const DAEMON_PROGRAMS = {
   swarmd: 'swarmd/main.ts',
   'fs-helper-main': 'worker/engine/files/helper/fs-helper-main.ts',
   'grep-main': 'worker/engine/logs/grep/grep-main.ts',
+  'relay-main': 'netdriver/relay/relay-main.ts',
   // The released name stays: running holders exec it after an upgrade.
   'standby-main': 'netdriver/resolver/fallback/fallback-main.ts',
   'transfer-main': 'worker/engine/data/transfer/transfer-main.ts',

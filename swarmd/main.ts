@@ -11,6 +11,7 @@ writeFileSync('/proc/self/comm', 'swarmd');
 // Whatever the starter's is: files for containers must be readable in them, and writable by nobody else.
 process.umask(0o022);
 
+// A daemon of 0.4.0 or earlier starts its relay this way, also after the package was upgraded.
 if (process.argv[2] === 'relay') {
   const { runRelay } = await import('../netdriver/relay/run.ts');
   await runRelay(process.argv[3] ?? '');

@@ -2,8 +2,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, statSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { endsWithin } from '../../common/async/deadline.ts';
 import { pollInterval } from '../../common/async/poll-interval.ts';
@@ -14,6 +15,8 @@ import { needsRelay, type PortRelay, type RelayPlan } from '../balancer/types.ts
 import { Coalescer } from '../base/coalescer.ts';
 import type { RelayCommand, RelayReply } from './run.ts';
 
+/** Beside this module in the sources, in dist/ and in the bundle. */
+const PROGRAM = new URL(`./relay-main${extname(import.meta.url)}`, import.meta.url);
 /** A busy machine may take longer to start one. */
 const SYNC_TIMEOUT_MS = 2_000;
 const POLL_MS = 20;
@@ -27,7 +30,7 @@ interface Components {
 interface Init {
   /** A folder that is gone after a restart of the machine, as the relays are. */
   readonly runDir: string;
-  /** The file that has `runRelay` behind the word `relay`; default is the one that runs. */
+  /** Replaces relay-main.ts. */
   readonly program?: string;
 }
 
@@ -53,7 +56,7 @@ export class RelayProcess implements PortRelay {
   constructor(components: Components, init: Init) {
     this.#components = components;
     this.#directory = join(init.runDir, 'relay');
-    this.#program = init.program ?? process.argv[1] ?? '';
+    this.#program = init.program ?? fileURLToPath(PROGRAM);
     const { ino, mtimeMs } = statSync(this.#program);
     this.#own = join(this.#directory, `${ino}-${Math.floor(mtimeMs)}.sock`);
   }
@@ -146,7 +149,7 @@ export class RelayProcess implements PortRelay {
     const log = openSync(logFile, 'a', 0o600);
     // It is as urgent as the containers that it speaks to.
     const child = atNormalPriority(() =>
-      spawn(process.execPath, [this.#program, 'relay', this.#own], {
+      spawn(process.execPath, [this.#program, this.#own], {
         detached: true,
         stdio: ['ignore', log, log],
         cwd: '/',

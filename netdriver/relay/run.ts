@@ -21,7 +21,7 @@ export interface RelayReply {
 }
 
 /**
- * `swarmd relay SOCKET`: a process of its own, so that connections outlive the daemon. It does what was said
+ * A process of its own, so that connections outlive the daemon. It does what was said
  * last at the socket, and resolves when nothing is left to do.
  */
 export function runRelay(path: string): Promise<void> {

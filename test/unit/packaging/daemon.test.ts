@@ -61,6 +61,11 @@ test('each program is one file, which needs only Node.js and the addons', () => 
     assert.ok(readFileSync(daemon, 'latin1').includes(`("./${addon}.node")`), addon);
 });
 
+test('the relay is a small program of its own', () => {
+  assert.ok(readFileSync(daemon, 'latin1').includes('./relay-main'));
+  assert.ok((metafile.outputs['relay-main.mjs']?.bytes ?? Infinity) < 300_000);
+});
+
 test('the programs are ASCII, which V8 keeps at one byte per character', () => {
   const programs = readdirSync(directory).filter((name) => name.endsWith('.mjs'));
   const notAscii = programs.filter((name) => !isAscii(readFileSync(join(directory, name))));

@@ -21,7 +21,7 @@ createServer((daemon) => {
     appendFileSync('${runDir}/' + process.pid + '.told', line + '\\n');
     daemon.write('{}\\n');
   });
-}).listen(process.argv[3]);
+}).listen(process.argv[2]);
 `;
 const keepAlive = setInterval(() => {}, 60_000);
 
