@@ -149,7 +149,7 @@ module.exports = {
         path: '^(common|manager|netdriver|swarmctl|swarmd|worker)/',
         // Programs begin with their main.ts. Raft is reached as the package that it is.
         pathNot:
-          '^(swarmd|swarmctl)/main\\.ts$|/(fallback|fs-helper|grep|transfer)-main\\.ts$|^manager/raft/',
+          '^(swarmd|swarmctl)/main\\.ts$|/(fallback|fs-helper|grep|relay|transfer)-main\\.ts$|^manager/raft/',
         reachable: false,
       },
     },
