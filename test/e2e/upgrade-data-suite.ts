@@ -82,7 +82,7 @@ const ALL_DATA: Record<string, Data> = {
   app_bind: { hosts: ['worker-1'], directories: ['/data'] },
 };
 
-/** Stacks of an earlier release, through an upgrade. Each test continues from the one before. */
+/** Upgrades a cluster that runs stacks of an earlier release. The tests share state, and run in order. */
 export function describeUpgradeOfData({ commit, client, pinsVolumes }: Origin): void {
   describe(`stacks deployed on ${commit}`, { skip: noLab ?? noHistory(commit) }, () => {
     let original: string[];
