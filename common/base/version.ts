@@ -2,4 +2,4 @@
 export const VERSION = '0.5.0';
 
 /** The feature level of this release. manager/admission/features.ts lists what each level adds. */
-export const FEATURE_LEVEL = 4;
+export const FEATURE_LEVEL = 5;

@@ -1,5 +1,5 @@
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
-import type { AcceptedAnswers } from '../../../proto/gen/swarm/objects.ts';
+import type { AcceptedAnswers } from '../../../proto/gen/swarm/releases.ts';
 import { UNAVAILABLE_FACTOR } from '../../model/thresholds.ts';
 import { type Answer, type Ask, GRADES, type Subject } from './probe.ts';
 
