@@ -7,6 +7,7 @@ export const ROUTE_LIMITS = {
   total: { subject: 'routes in a swarm', max: 5_000 },
   host: { subject: 'host of a route', max: 253, unit: 'characters' },
   path: { subject: 'path of a route', max: 256, unit: 'characters' },
+  check: { subject: '`check` path of a route, with its query', max: 256, unit: 'characters' },
   cookie: { subject: 'name of a sticky cookie', max: 64, unit: 'characters' },
   ranges: { subject: 'allowed source ranges of a route or published port', max: 64 },
   timeout: { subject: 'timeout of a route', max: 7 * 86_400, unit: 'seconds' },

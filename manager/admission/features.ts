@@ -1,4 +1,5 @@
 import { DATA_PATH_FEATURE_LEVEL } from '../../common/api/cluster/data-path.ts';
+import { RELEASES_FEATURE_LEVEL } from '../../common/api/workloads/releases.ts';
 import { POLICY_LABELS } from '../../common/data/backups/policy-labels.ts';
 import { LINEAGE_FEATURE_LEVEL } from '../../common/data/lineage.ts';
 import { SEED_LABEL, WRITERS_FEATURE_LEVEL } from '../../common/data/volume-policy.ts';
@@ -98,7 +99,7 @@ export const POLICY_FEATURES: Readonly<Record<ServicePolicyName, Feature>> = {
   ),
 };
 
-/** Level 0 is release 582bb62b, level 1 is 333c462d, and levels 2 to 4 are 0.2.0 to 0.4.0. */
+/** Level 0 is release 582bb62b, level 1 is 333c462d, and levels 2 to 5 are 0.2.0 to 0.5.0. */
 export const FEATURES: readonly Feature[] = [
   feature(1, 'nodes', 'network', 'an encrypted network', isEncrypted),
   feature(1, 'nodes', 'network', 'an overlay with IPv6', hasIpv6),
@@ -175,6 +176,9 @@ export const FEATURES: readonly Feature[] = [
   ROUTES,
   routeOption('protocol=https', ({ https }) => https),
   routeOption('rewrite-redirects', ({ rewritesRedirects }) => rewritesRedirects),
+  feature(RELEASES_FEATURE_LEVEL, 'managers', 'service', 'a route with check=', ({ spec }) =>
+    Boolean(spec?.routing?.routes.some(({ checkPath }) => checkPath)),
+  ),
   ...Object.values(POLICY_FEATURES),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(

@@ -8,6 +8,8 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 /** `domainToASCII` would decode, drop or stop at other ASCII characters. */
 const WRITTEN_HOST = /^[a-zA-Z0-9.\-\P{ASCII}]+$/u;
 const WRITTEN_PATH = /^([\w\-.~@:+=!$&'()*/\P{ASCII}]|%[0-9a-fA-F]{2})*$/u;
+/** Without the separators of the label. */
+const WRITTEN_QUERY = /^([\w\-.~@:+=!$&'()*/?[\]]|%[0-9a-fA-F]{2})*$/;
 /** The proxy matches decoded paths, so a character must have only one spelling. */
 const UNESCAPED = /^[\w\-.~@:+=!$&'()]$/;
 const SCHEME = /^https?:\/\//i;
@@ -67,6 +69,28 @@ export function normalizePath(text: string): string {
   const path = `/${segments.join('/')}`;
   checkLimit(ROUTE_LIMITS.path, 'path', path.length);
   return path;
+}
+
+/** Like a prefix, but with its query and trailing slash, which matter to an application. */
+export function normalizeCheckPath(text: string): string {
+  checkLimit(ROUTE_LIMITS.check, 'check', text.length);
+  const [, path, query = ''] = /^(\/[^?#*]*)(\?[^#]*)?$/.exec(text) ?? [];
+  if (!path) {
+    throw invalid(
+      `check ${quoted(text)} is not a path`,
+      'Write it as /health or /health?full=1, without a host, wildcard or fragment.',
+    );
+  }
+  if (!WRITTEN_QUERY.test(query)) {
+    throw invalid(
+      `check ${quoted(text)} has an invalid character in its query`,
+      'Percent-encode it: a space is %20, and a comma %2C.',
+    );
+  }
+  const prefix = normalizePath(path);
+  const normal = prefix + (prefix !== '/' && path.endsWith('/') ? '/' : '') + query;
+  checkLimit(ROUTE_LIMITS.check, 'check', normal.length);
+  return normal;
 }
 
 /** Parses `HOST[/PATH]` or a URL, whose port and query are ignored. */

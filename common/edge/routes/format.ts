@@ -31,6 +31,7 @@ export function formatRoute(route: Route): string {
     ...route.allow.map((range) => option('allow', range)),
     option('basic-auth', route.basicAuth?.name),
     option('hsts', inLargestUnit(route.hstsSeconds * 1_000, TIME_UNITS)),
+    option('check', route.checkPath),
   ]
     .filter(Boolean)
     .join(',');

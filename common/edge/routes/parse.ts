@@ -3,8 +3,8 @@ import { closestWord } from '../../base/spelling.ts';
 import { splitPair } from '../../base/text.ts';
 import { checkLimit } from '../../limits/limit.ts';
 import { ROUTE_LIMITS } from '../../limits/routes.ts';
-import { normalizeHost, normalizePath, quoted } from './address.ts';
-import { type Route, routeName, splitRoutes, TLS_MODES } from './route.ts';
+import { normalizeCheckPath, normalizeHost, normalizePath, quoted } from './address.ts';
+import { matchesPath, type Route, routeName, splitRoutes, TLS_MODES } from './route.ts';
 import { PROTOCOLS, protocolFields } from './target.ts';
 import {
   bodyBytesOf,
@@ -75,6 +75,7 @@ const OPTIONS: Readonly<Record<string, (value: string, route: Route) => Partial<
     if (isOn !== undefined) return { hstsSeconds: isOn ? DEFAULT_HSTS_SECONDS : 0 };
     return { hstsSeconds: Math.ceil(millisecondsOf('hsts', value, ROUTE_LIMITS.hsts) / 1_000) };
   },
+  check: (value) => ({ checkPath: normalizeCheckPath(value) }),
 };
 
 export const ROUTE_KEYS: readonly string[] = Object.keys(OPTIONS);
@@ -115,7 +116,8 @@ export function routeFromFields(fields: readonly Field[]): Route {
   }
   if (!route.host) throw invalid('a route needs a host', FORMS);
   if (route.cert && !route.tls) route = { ...route, tls: 'secret' };
-  const [problem, hint] = tlsProblem(route) ?? targetProblem(route) ?? prefixProblem(route) ?? [];
+  const [problem, hint] =
+    tlsProblem(route) ?? targetProblem(route) ?? prefixProblem(route) ?? checkProblem(route) ?? [];
   if (problem) throw invalid(`route ${routeName(route)} ${problem}`, hint);
   return route;
 }
@@ -174,6 +176,7 @@ function targetProblem(route: Route): Problem {
     'idle-timeout': route.idleTimeoutMs,
     'max-body': route.maxBodyBytes,
     sticky: route.stickyCookie,
+    check: route.checkPath,
   }).find(([, value]) => value)?.[0];
   return unused ? ['is a redirect, and reaches no task', `Remove its ${unused}.`] : undefined;
 }
@@ -184,4 +187,12 @@ function prefixProblem({ path, stripPrefix, rewritesRedirects }: Route): Problem
   return stripPrefix
     ? undefined
     : ['has rewrite-redirects without strip-prefix', 'Add strip-prefix.'];
+}
+
+function checkProblem({ path, checkPath }: Route): Problem {
+  if (!checkPath || matchesPath(path, checkPath.replace(/\?.*/, ''))) return undefined;
+  return [
+    `does not serve its check path ${checkPath}`,
+    `Give the path that a client would request, with the prefix: check=${path}${checkPath}.`,
+  ];
 }

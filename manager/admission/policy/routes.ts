@@ -42,6 +42,7 @@ export const routingFields = fields<RouteList>({
       allow: harmless,
       basicAuth: secret,
       hstsSeconds: harmless,
+      checkPath: harmless,
     }),
   ),
 });

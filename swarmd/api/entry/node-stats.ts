@@ -92,8 +92,9 @@ function loadedState(
   const pending = (error: string): NodeState => ({ state: 'pending', error });
   if (stats?.serviceId !== route.ServiceID) return pending('the route is not loaded yet');
   if (stats.error) return { state: 'failing', error: stats.error };
-  // A node has the resolved TLS mode, which the stored route may omit.
-  const options = (spec: string) => spec.replace(`,tls=${route.TLS}`, '');
+  // A node has the resolved TLS mode, which the stored route may omit, and no check path.
+  const options = (spec: string) =>
+    spec.replace(`,tls=${route.TLS}`, '').replace(/,check=[^,]*/, '');
   if (options(stats.spec) !== options(route.Spec))
     return pending('the changed route is not loaded yet');
   const digits = (hex: string) => hex.toLowerCase().replace(/^0+/, '');

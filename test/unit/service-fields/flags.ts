@@ -20,7 +20,7 @@ const COMMON = `
 export const ROUTES = [
   'a.test/api:80,cert=s,protocol=h2c,strip-prefix,timeout=1s,idle-timeout=2s,max-body=1m,sticky',
   'host=b.test,redirect=a.test,allow=10.0.0.0/8,basic-auth=s,hsts',
-  'c.test/api:443,protocol=https,strip-prefix,rewrite-redirects',
+  'c.test/api:443,protocol=https,strip-prefix,rewrite-redirects,check=/api/up',
 ];
 
 /** List flags: `service update` spells them `--NAME-add`. */

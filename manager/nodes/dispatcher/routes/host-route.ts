@@ -12,8 +12,10 @@ import { taskVersionsOf } from './task-versions.ts';
 
 /** What entry nodes need to serve one route, whose `tls` is resolved. */
 export function hostRouteOf(tx: ReadTx, { route, service }: ServiceRoute): HostRoute {
+  // Only the leader uses the check path, so a change of it must not change the table.
+  const { checkPath: _, ...served } = route;
   return {
-    route,
+    route: served,
     serviceId: service.id,
     serviceName: nameOf(service.spec),
     previousPort: claimOf({ route, service }).previousPort,
