@@ -45,7 +45,7 @@ const SUBJECTS: readonly (readonly [RegExp, string])[] = [
   [/^image /, 'image'],
   [/\broutes?\b|\bhost (name|\S+\.\w)|\bdomains?\b/i, 'routes'],
   // A route's path, or the value of one of its options.
-  [/^path\b|^[a-z-]+ must be .*, not "/, 'routes'],
+  [/^(path|check)\b|^[a-z-]+ must be .*, not "/, 'routes'],
   [/\b(env|environment|template)\b/i, 'env'],
   [/\b(volume|mount)s?\b/i, 'volumes'],
   [/\bports?\b/i, 'ports'],

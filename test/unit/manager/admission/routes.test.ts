@@ -7,6 +7,7 @@ import { type ControlApi, guardOlderLeader } from '../../../../manager/server/op
 import { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { RouteConfig } from '../../../../proto/gen/swarm/routes.ts';
 import {
+  NodeRole,
   NodeState,
   PortConfig_Protocol as Protocol,
   PortConfig_PublishMode as PublishMode,
@@ -79,6 +80,19 @@ test('routes require level 3 on workers, and are not forwarded to an older leade
   const spec = specOf('app_web', routed('a.test:80'));
   await assert.rejects(follower.createService({ spec }), refusal);
   await assert.rejects(follower.deployStack(deployOf([service('web', { spec })])), refusal);
+});
+
+test('a check path requires level 5 on managers only', async () => {
+  const { create, store } = await routesBench();
+  await store.update((tx) => tx.create('node', node('old', { featureLevel: 4 })));
+  await create('a_web', routed('a.test:80,check=/up'));
+  await store.update((tx) =>
+    tx.update('node', { ...tx.get('node', 'old')!, role: NodeRole.MANAGER }),
+  );
+  await assert.rejects(
+    create('a_api', routed('b.test:80,check=/up')),
+    /check= requires feature level 5 on all managers: upgrade old/,
+  );
 });
 
 test('routes that cannot work are refused', async () => {

@@ -124,7 +124,9 @@ test('a route is pending while its listeners or a stored failure are out of date
 test("without the cluster API the manager's own proxy decides, which needs a backend", async (t) => {
   const { manager } = await testCluster(t);
   const spec = 'shop.test:80,tls=off';
-  manager.node.drivers.proxy.routes = [loaded(await addRoutes(manager, 'a', spec), spec)];
+  manager.node.drivers.proxy.routes = [
+    loaded(await addRoutes(manager, 'a', `${spec},check=/up`), spec),
+  ];
   const [stored] = (await manager.call('GET', '/routes')).json;
   const components = { clock: new VirtualClock(), proxies: localProxies(manager.node) };
   const [route] = await withNodes(

@@ -168,3 +168,22 @@ test('old tasks keep their target for a path that a release merges into a shorte
   await bench.plane.run(15_000);
   assert.equal(bench.plane.store.view((tx) => virtualHostOf(tx, 'web.test'))?.routes.length, 1);
 });
+
+test('a check path changes no task and no route table, and a rollback restores it', async (t) => {
+  const route = `${API},check=/api/up`;
+  const bench = await CanaryBench.start(t, { policy: MANUAL, route });
+  const served = () => [
+    bench.tasks().map(({ id }) => id),
+    bench.plane.store.view((tx) => virtualHostOf(tx, 'web.test'))?.routes.map((one) => one.route),
+  ];
+  const before = served();
+  await change(bench, `${API},check=/api/ready`);
+  await bench.plane.run(5_000);
+  assert.deepEqual(served(), before);
+  await bench.rollBack();
+  assert.equal(labelOf(bench), route);
+  await change(bench, `${API},check=/api/v2`, 'v2');
+  await bench.reach(Phase.AWAITING_PROMOTION);
+  await bench.rollBack();
+  assert.equal(labelOf(bench), route);
+});
