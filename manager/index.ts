@@ -177,6 +177,7 @@ export { policiesOf } from './model/volumes/copies/protection.ts';
 export { homeCopies, snapshotGroup } from './model/volumes/copies/snapshot-group.ts';
 export { isStandbyOverdue, standbyAgeMs } from './model/volumes/copies/standby.ts';
 export { copyState, currentCopyOf, stampOf } from './model/volumes/copy-state.ts';
+export { mustStopFirst } from './model/volumes/local-volumes.ts';
 export { hasManyWriters } from './model/volumes/many-writers.ts';
 export { phaseName } from './model/volumes/moves.ts';
 export { containerMounts } from './model/volumes/named-mounts.ts';

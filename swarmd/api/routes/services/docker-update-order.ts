@@ -2,7 +2,10 @@
 // default of a routed service spelled out, and what it sends back unchanged stays a default.
 
 import type { FastifyRequest } from 'fastify';
-import { defaultOrderOf } from '../../../../manager/index.ts';
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import type { JsonReader } from '../../../../common/formats/json/reader.ts';
+import { defaultOrderOf, mustStopFirst } from '../../../../manager/index.ts';
+import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_UpdateOrder as Order,
@@ -24,6 +27,26 @@ export function withoutShownOrder(
   const encode = (config: UpdateConfig) => UpdateConfig.encode(config).finish();
   const isUnchanged = Buffer.compare(encode(sent.update), encode(START_FIRST)) === 0;
   return isUnchanged ? { ...sent, update: undefined } : sent;
+}
+
+/** Docker's clients send stop-first unasked. swarmctl does not, and before 0.4.0 it has no User-Agent. */
+export function choosesOrder({ headers }: FastifyRequest, body: JsonReader): boolean {
+  const isSwarmctl = headers['user-agent']?.startsWith('swarmctl/') ?? true;
+  return isSwarmctl && Boolean(body.object('UpdateConfig')?.string('Order'));
+}
+
+/** For the write after which only its update settings keep a routed service from starting first. */
+export function stopFirstWarnings(service: Service, before: Service | undefined): string[] {
+  const { spec } = service;
+  if (spec?.update?.order !== Order.STOP_FIRST || mustStopFirst(service)) return [];
+  if (defaultOrderOf({ ...spec, update: undefined }) !== Order.START_FIRST) return [];
+  if (before?.spec?.routing && defaultOrderOf(before.spec) === Order.STOP_FIRST) return [];
+  const remedy = spec.annotations?.labels[STACK_LABEL]
+    ? 'set "order: start-first" in deploy.update_config'
+    : `run "docker service update --update-order start-first ${spec.annotations?.name}"`;
+  return [
+    `Updates will stop each task before its replacement starts, so requests to the service's routes may fail: stop-first is Docker's default once any update setting is given. Unless that is intended, ${remedy}`,
+  ];
 }
 
 function isShown({ headers }: FastifyRequest, spec: ServiceSpec): boolean {

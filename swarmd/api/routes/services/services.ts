@@ -69,7 +69,12 @@ import {
 import { generatedName } from '../containers/generated-name.ts';
 import { countTasks } from './counts.ts';
 import { dockerRedeploy, isRedeploy } from './docker-redeploy.ts';
-import { withoutShownOrder, withShownOrder } from './docker-update-order.ts';
+import {
+  choosesOrder,
+  stopFirstWarnings,
+  withoutShownOrder,
+  withShownOrder,
+} from './docker-update-order.ts';
 import { resolveNetworks } from './networks.ts';
 
 const FILTERS = ['id', 'label', 'mode', 'name', 'runtime'];
@@ -163,6 +168,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
 interface RequestNotes {
   readonly inUse: PortsInUse;
   readonly warnings: readonly string[];
+  readonly isOrderChosen: boolean;
 }
 
 async function plan(
@@ -200,7 +206,8 @@ async function readCreation(
     ...ownerWarnings(manager, spec),
     ...bodyWarnings('POST /services/create', json),
   ];
-  return { create: { spec: complete, ...takesRoutes(request) }, notes: { inUse, warnings } };
+  const notes = { inUse, warnings, isOrderChosen: choosesOrder(request, json) };
+  return { create: { spec: complete, ...takesRoutes(request) }, notes };
 }
 
 async function readUpdate(
@@ -260,7 +267,8 @@ async function readUpdate(
     ...(redeploy && { literalLabels: { ids: redeploy.literal } }),
     ...takesRoutes(request),
   };
-  return { update, current, notes: { inUse, warnings } };
+  const isOrderChosen = rollback || choosesOrder(request, json);
+  return { update, current, notes: { inUse, warnings, isOrderChosen } };
 }
 
 function takesRoutes(request: FastifyRequest): { takesRoutes?: true } {
@@ -327,7 +335,12 @@ function answered(
   const opened = manager.readLocal((tx) =>
     openedPortWarnings(tx, [before?.spec], 'service')(service.spec),
   );
-  const warnings = [...warningsOf(manager, service, notes.inUse), ...opened, ...notes.warnings];
+  const warnings = [
+    ...warningsOf(manager, service, notes.inUse),
+    ...opened,
+    ...(notes.isOrderChosen ? [] : stopFirstWarnings(service, before)),
+    ...notes.warnings,
+  ];
   return warnings.length > 0 ? warnings : null;
 }
 

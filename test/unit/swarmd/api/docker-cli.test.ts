@@ -11,6 +11,7 @@ import { createApiServer } from '../../../../swarmd/api/index.ts';
 import { onEnd, tempDir } from '../../../support/cleanup.ts';
 import { tlsFiles } from '../../../support/tls-files.ts';
 import { addNode, apiBench, NODE_ID } from './bench.ts';
+import { swarmctlAt, upgradeNodes } from './route-fixture.ts';
 import { type Served, serve } from './served.ts';
 
 // The client that everybody has, against this server: what it prints is what users see.
@@ -198,6 +199,30 @@ test('a service with everything survives its update', async (t) => {
   assert.deepEqual(after.Spec.TaskTemplate, before.Spec.TaskTemplate);
   assert.deepEqual(after.Spec.EndpointSpec, before.Spec.EndpointSpec);
   assert.deepEqual(after.Spec.Labels, { l: '1', x: 'y' });
+});
+
+test('the write that makes a routed service stop-first warns of it', async (t) => {
+  const served = await serve(t);
+  await upgradeNodes(served);
+  const warning = /stop-first is Docker's default.*--update-order start-first \w"/;
+  const create = (name: string, flags: string) =>
+    `service create -d --no-resolve-image --name ${name} ${flags} nginx`;
+  const routed = (name: string, flags: string) =>
+    create(name, `--label swarm.routes=${name}.test:80 ${flags}`);
+  for (const [line, warns] of [
+    [routed('a', '--update-delay 1s'), true],
+    ['service update -d --update-delay 2s a', false],
+    ['service update -d --update-order start-first a', false],
+    ['service rollback -d a', false],
+    [routed('b', '--update-delay 1s --mount src=data,dst=/data'), false],
+    [create('c', '--update-delay 1s'), false],
+    ['service update -d --label-add swarm.routes=c.test:80 c', true],
+  ] as const) {
+    const { code, err } = await docker(served, line.split(' '));
+    assert.deepEqual([code, warning.test(err)], [0, warns], `${line}: ${err}`);
+  }
+  const chosen = await swarmctlAt(served.socketPath)(routed('d', '--update-order stop-first'));
+  assert.deepEqual([chosen.code, warning.test(chosen.stderr)], [0, false]);
 });
 
 test('stack deploy and rm', async (t) => {
