@@ -4,11 +4,13 @@ import {
   addCounts,
   type Counts,
   errorRate,
-  findsNothing,
+  excessOf,
+  missesMost,
+  missesOf,
   noCounts,
   type Versions,
 } from '../canary/analysis/counts.ts';
-import { describeErrors, describeNotFound } from '../canary/analysis/reasons.ts';
+import { describeErrors, describeMisses } from '../canary/analysis/reasons.ts';
 import { TrafficComparison } from '../canary/analysis/traffic-comparison.ts';
 
 /** With fewer, the trial takes twice as long. */
@@ -26,10 +28,15 @@ export type TrialVerdict =
   | { readonly kind: 'pending' | 'passed' }
   | { readonly kind: 'failed'; readonly failure: string };
 
-export function sumOf(parts: readonly Responses[]): Counts {
+export function sumOf(parts: readonly Responses[]): Counts & Responses {
   const sum = noCounts();
   for (const part of parts) addCounts(sum, { ...part, latency: [] });
-  return sum;
+  return { ...sum, served: parts.reduce((total, part) => total + servedOf(part), 0) };
+}
+
+/** An entry node of 0.4.0 does not tell 2xx and 3xx from most 4xx. */
+function servedOf({ served, requests, errors, notFound }: Responses): number {
+  return served ?? requests - errors - notFound;
 }
 
 /** What the old version of a service answered last. */
@@ -57,6 +64,7 @@ export class Trial {
   #recent: (Versions<Responses> & { readonly atMs: number })[] = [];
   /** The task has answered as well as the old version for a while, so a later failure may be an outage. */
   #hasWorked = false;
+  #served = 0;
 
   constructor(baseline: Baseline, init: TrialInit) {
     this.#baseline = baseline;
@@ -69,6 +77,7 @@ export class Trial {
     this.#comparison.add(nodeId, sample, atMs);
     addCounts(this.#totals.stable, sample.stable);
     addCounts(this.#totals.canary, sample.canary);
+    this.#served += servedOf(canary);
     if (stable.requests + canary.requests === 0) return;
     this.#recent = this.#recent.filter((one) => atMs - one.atMs < RECENT_MS);
     this.#recent.push({ stable, canary, atMs });
@@ -94,11 +103,17 @@ export class Trial {
     const failure = hasControl ? this.#failure(isComplete) : this.#failureWithoutControl();
     const earliestMs = hasControl ? 2 * TRIAL_MS : UNAVAILABLE_FACTOR * timeoutMs;
     if (failure) return elapsedMs < earliestMs ? { kind: 'pending' } : { kind: 'failed', failure };
-    const { requests, errors, notFound } = this.#totals.canary;
-    if (doubt && requests - errors - notFound < MIN_REQUESTS)
+    const { requests } = this.#totals.canary;
+    if (doubt && !this.#overrulesProbe())
       return isComplete ? { kind: 'failed', failure: doubt } : { kind: 'pending' };
     const isDue = elapsedMs >= TRIAL_MS * (requests >= ENOUGH_REQUESTS ? 1 : 2);
     return { kind: isComplete || (isDue && !this.#isSuspect()) ? 'passed' : 'pending' };
+  }
+
+  /** Static files and redirects do not excuse a task that answers its other requests with 400. */
+  #overrulesProbe(): boolean {
+    const versions = { stable: sumOf(this.#baseline.reports), canary: this.#totals.canary };
+    return this.#served >= MIN_REQUESTS && excessOf(versions, 'badRequests') < STARK_EXCESS;
   }
 
   /** Few requests may look well by chance, so only many clear a suspicion. */
@@ -114,7 +129,7 @@ export class Trial {
     const recent = { stable: this.#recentOf('stable'), canary: this.#recentOf('canary') };
     const isSignificant =
       this.#comparison.hasMoreErrors(isComplete) ||
-      (findsNothing(this.#totals) && this.#comparison.hasMoreNotFound(isComplete));
+      (missesMost(this.#totals) && this.#comparison.hasMoreMisses(isComplete));
     return isSignificant && isWorse(recent) ? describe(this.#totals) : undefined;
   }
 
@@ -124,7 +139,7 @@ export class Trial {
     const { canary } = this.#totals;
     const stable = sumOf(reports);
     if (this.#hasWorked || stable.requests < MIN_REQUESTS) return undefined;
-    if (canary.errors + canary.notFound < MIN_REQUESTS) return undefined;
+    if (canary.errors + missesOf(canary) < MIN_REQUESTS) return undefined;
     const isStark = [stable, sumOf(reports.slice(-1))].every((before) =>
       isWorse({ stable: before, canary }, STARK_EXCESS),
     );
@@ -138,11 +153,9 @@ export class Trial {
 }
 
 function isWorse(versions: Versions<Counts>, excess = TOLERATED_EXCESS): boolean {
-  return (
-    errorRate(versions.canary) - errorRate(versions.stable) >= excess || findsNothing(versions)
-  );
+  return errorRate(versions.canary) - errorRate(versions.stable) >= excess || missesMost(versions);
 }
 
 function describe(versions: Versions<Counts>): string {
-  return findsNothing(versions) ? describeNotFound(versions) : describeErrors(versions);
+  return missesMost(versions) ? describeMisses(versions) : describeErrors(versions);
 }

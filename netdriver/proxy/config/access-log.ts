@@ -40,7 +40,7 @@ export interface Outcome {
   /** `METHOD HOST PATH`, in hexadecimal. */
   readonly request: string;
   /** `refused` is the client's fault, or a decision of the application. */
-  readonly kind: 'served' | 'failed' | 'not-found' | 'refused';
+  readonly kind: 'served' | 'failed' | 'not-found' | 'bad-request' | 'refused';
   /** Follows "answered with". */
   readonly response: string;
 }
@@ -58,6 +58,9 @@ export function parseOutcome(line: string): Outcome | undefined {
   } else if (termination === 'CH') {
     kind = Number(duration) >= HANG_MS ? 'failed' : 'refused';
     response = NO_RESPONSE;
+  } else if (status === '400' && termination === '--') {
+    // HAProxy also logs 400 for a request that it refused, or that the client aborted.
+    kind = 'bad-request';
   }
   return { backend, server, client, request, kind, response };
 }

@@ -32,8 +32,8 @@ export interface Period extends Readonly<Omit<Slice, 'flows'>> {
 export class Evidence {
   readonly #path: string;
   #slices: Slice[] = [];
-  /** The requests that were served, least recent first. */
-  readonly #working = new Set<string>();
+  /** The requests that were served, least recent first, each with its last such flow. */
+  readonly #working = new Map<string, Flow>();
   /** The tasks that have served the route's own path. */
   readonly #rooted = new Set<string>();
 
@@ -48,8 +48,10 @@ export class Evidence {
   add({ kind, client, request, response }: Outcome, taskId: string, now: number): void {
     if (kind === 'refused') return;
     if (kind === 'not-found' && !this.#hasLostRoot(taskId, request)) return;
+    if (kind === 'bad-request' && !this.#working.has(decode(request))) return;
     const slice = this.#sliceAt(now);
-    const key = `${taskId} ${client} ${request}`;
+    // 400s have flows of their own, which `periods` may drop.
+    const key = `${taskId} ${client} ${request} ${kind === 'bad-request'}`;
     const flow = slice.flows.get(key) ?? this.#open(slice, key);
     if (!flow) return;
     slice.lastAt = now;
@@ -62,8 +64,11 @@ export class Evidence {
   periods(taskIds: ReadonlySet<string>, now: number): Period[] {
     this.#slices = this.#slices.filter(({ lastAt }) => now - lastAt < WINDOW_MS);
     for (const id of this.#rooted) if (!taskIds.has(id)) this.#rooted.delete(id);
+    const regressions = this.#regressionsTo400(taskIds);
     return this.#slices.flatMap(({ flows: all, ...times }) => {
-      const current = [...all.values()].filter(({ taskId }) => taskIds.has(taskId));
+      const current = [...all.values()].filter(
+        (flow) => taskIds.has(flow.taskId) && (flow.response !== '400' || regressions.has(flow)),
+      );
       const credible = current.filter((flow) => this.#isCredible(flow, current));
       const isDoubtful = credible.length === 0 && this.#working.size === 0;
       const flows = isDoubtful ? current : credible;
@@ -83,6 +88,24 @@ export class Evidence {
     return (
       response === '502' || flows.some((one) => one.request === request && one.client !== client)
     );
+  }
+
+  /**
+   * A 400 is the client's fault, unless only replaced tasks have served that request. Even then one
+   * client alone proves nothing, except the client that they served.
+   */
+  #regressionsTo400(taskIds: ReadonlySet<string>): Set<Flow> {
+    const lost = this.#slices
+      .flatMap(({ flows }) => [...flows.values()])
+      .filter(({ taskId, request, response }) => {
+        const last = response === '400' && this.#working.get(request);
+        return last && !taskIds.has(last.taskId) && taskIds.has(taskId);
+      });
+    const isConfirmed = lost.some(
+      ({ client, request }) =>
+        client !== lost[0]?.client || client === this.#working.get(request)?.client,
+    );
+    return new Set(isConfirmed ? lost : []);
   }
 
   /** A scanner's 404s say nothing, but a task that no longer finds the route's own path is broken. */
@@ -115,11 +138,12 @@ export class Evidence {
     return flow;
   }
 
-  #noteWorking({ request, taskId }: Flow): void {
+  #noteWorking(flow: Flow): void {
+    const { request, taskId } = flow;
     if (this.#isRoot(request)) this.#rooted.add(taskId);
     this.#working.delete(request);
-    this.#working.add(request);
-    const [oldest = ''] = this.#working;
+    this.#working.set(request, flow);
+    const [oldest = ''] = this.#working.keys();
     if (this.#working.size > ROUTE_LIMITS.workingPaths.max) this.#working.delete(oldest);
   }
 }

@@ -4,9 +4,9 @@ import type { Outcome } from '../config/index.ts';
 /** The first report of an update looks back this far, for what the old version answered. */
 const KEPT_MS = 10_000;
 /** Fractions of the requests at which the tasks that an update has displaced get requests again. */
-const TROUBLE = { errors: 0.05, notFound: 0.5 };
+const TROUBLE = { errors: 0.05, misses: 0.5 };
 
-type Counts = { -readonly [Name in keyof TaskResponses]: TaskResponses[Name] };
+type Counts = { -readonly [Name in keyof TaskResponses]-?: NonNullable<TaskResponses[Name]> };
 
 interface Batch {
   readonly at: number;
@@ -28,6 +28,8 @@ export class TaskCounts {
     counts.requests++;
     if (kind === 'failed') counts.errors++;
     if (kind === 'not-found') counts.notFound++;
+    if (kind === 'bad-request') counts.badRequests++;
+    if (kind === 'served') counts.served++;
   }
 
   /** False if nothing is left. */
@@ -46,26 +48,36 @@ export class TaskCounts {
   /** Whether one of these tasks answers so badly that it needs a control group. */
   isTroubled(taskIds: ReadonlySet<string>): boolean {
     return sumOf(this.#batches).some(
-      ({ taskId, requests, errors, notFound }) =>
+      ({ taskId, requests, errors, notFound, badRequests }) =>
         taskIds.has(taskId) &&
-        (errors >= TROUBLE.errors * requests || notFound >= TROUBLE.notFound * requests),
+        (errors >= TROUBLE.errors * requests ||
+          notFound + badRequests >= TROUBLE.misses * requests),
     );
   }
 }
 
-function sumOf(batches: readonly Batch[]): TaskResponses[] {
+function sumOf(batches: readonly Batch[]): Counts[] {
   const sums = new Map<string, Counts>();
   for (const counts of batches.flatMap(({ tasks }) => [...tasks.values()])) {
     const sum = entryOf(sums, counts.taskId);
     sum.requests += counts.requests;
     sum.errors += counts.errors;
     sum.notFound += counts.notFound;
+    sum.badRequests += counts.badRequests;
+    sum.served += counts.served;
   }
   return [...sums.values()];
 }
 
 function entryOf(tasks: Map<string, Counts>, taskId: string): Counts {
-  const entry = tasks.get(taskId) ?? { taskId, requests: 0, errors: 0, notFound: 0 };
+  const entry = tasks.get(taskId) ?? {
+    taskId,
+    requests: 0,
+    errors: 0,
+    notFound: 0,
+    badRequests: 0,
+    served: 0,
+  };
   tasks.set(taskId, entry);
   return entry;
 }

@@ -17,6 +17,7 @@ class Figures {
   errors = 0;
   retries = 0;
   notFound = 0;
+  badRequests = 0;
   /** In the buckets of `FINE_BOUNDS_MS`. */
   readonly latency: number[] = [];
   /** The sum of the latencies. */
@@ -96,6 +97,7 @@ function countsOf(parts: readonly Figures[], canaryId: string): RequestCounts {
     requests,
     errors: Math.min(requests, failed + rescued),
     notFound: sum(parts, 'notFound'),
+    badRequests: sum(parts, 'badRequests'),
     latency: coarsened(latency),
     fineLatency: { counts: latency },
     waiting: sum(split, 'waiting'),

@@ -133,11 +133,12 @@ export class WorkerTraffic {
   #countLatencies(table: StickTable, tally: Tally): void {
     for (const [text, entry] of table) {
       const increase = increaseOf(entry, this.#latencies.get(text));
-      const { conn_cnt: count, gpt0: sumMs, gpc0: notFound } = increase;
-      if (count + notFound === 0) continue;
+      const { conn_cnt: count, gpt0: sumMs, gpc0: notFound, gpc1: badRequests } = increase;
+      if (count + notFound + badRequests === 0) continue;
       const key = parseSampleKey(text);
       tally.of(key).addLatency(key.bucket, count, sumMs);
       tally.of(key).notFound += notFound;
+      tally.of(key).badRequests += badRequests;
     }
     this.#latencies = table;
   }

@@ -1,6 +1,11 @@
 import { plural } from '../../../../common/base/text.ts';
 import { FINE_BOUNDS_MS } from '../../../../common/workloads/samples/latency.ts';
-import { type Counts, countFrom, errorRate, latencyMs, type Versions } from './counts.ts';
+import { type Counts, countFrom, errorRate, excessOf, latencyMs, type Versions } from './counts.ts';
+
+const MISSES = [
+  { status: 400, count: 'badRequests' },
+  { status: 404, count: 'notFound' },
+] as const;
 
 function percent(fraction: number): string {
   return `${Number((100 * fraction).toFixed(1))}%`;
@@ -14,9 +19,13 @@ export function describeErrors({ stable, canary }: Versions<Counts>): string {
   return `the new version failed ${failedRequests(canary)}, the old one ${failedRequests(stable)}`;
 }
 
-export function describeNotFound({ stable, canary }: Versions<Counts>): string {
-  const share = ({ requests, notFound }: Counts) => failedRequests({ requests, errors: notFound });
-  return `the new version answered 404 to ${share(canary)}, the old one to ${share(stable)}`;
+/** Names only the statuses that have become commoner. */
+export function describeMisses(versions: Versions<Counts>): string {
+  const risen = MISSES.filter(({ count }) => excessOf(versions, count) > 0);
+  const share = (counts: Counts) =>
+    failedRequests({ ...counts, errors: risen.reduce((sum, { count }) => sum + counts[count], 0) });
+  const statuses = risen.map(({ status }) => status).join(' or ');
+  return `the new version answered ${statuses} to ${share(versions.canary)}, the old one to ${share(versions.stable)}`;
 }
 
 export function describeLatency({ stable, canary }: Versions<Counts>, slowBucket: number): string {

@@ -10,12 +10,12 @@ import {
   addCounts,
   type Counts,
   errorRate,
-  findsNothing,
   latencyMs,
+  missesMost,
   noCounts,
   type Versions,
 } from './counts.ts';
-import { describeErrors, describeLatency, describeNotFound, failedRequests } from './reasons.ts';
+import { describeErrors, describeLatency, describeMisses, failedRequests } from './reasons.ts';
 import { TrafficComparison } from './traffic-comparison.ts';
 import { Unanswered } from './unanswered.ts';
 
@@ -125,8 +125,8 @@ export class StepAnalysis {
 
   #trafficFailure(isComplete: boolean): string | undefined {
     if (this.#traffic.hasMoreErrors(isComplete)) return describeErrors(this.#totals);
-    if (findsNothing(this.#totals) && this.#traffic.hasMoreNotFound(isComplete))
-      return describeNotFound(this.#totals);
+    if (missesMost(this.#totals) && this.#traffic.hasMoreMisses(isComplete))
+      return describeMisses(this.#totals);
     const slowBucket = this.#traffic.slowBucket(isComplete);
     if (slowBucket !== undefined) return describeLatency(this.#totals, slowBucket);
     if (!this.#baseline.hasMoreErrors(isComplete)) return undefined;

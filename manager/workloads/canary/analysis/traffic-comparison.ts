@@ -1,6 +1,14 @@
 import { FINE_BOUNDS_MS } from '../../../../common/workloads/samples/latency.ts';
 import type { RequestCounts } from '../../../../proto/gen/swarm/samples.ts';
-import { addCounts, type Counts, countFrom, errorRate, noCounts, type Versions } from './counts.ts';
+import {
+  addCounts,
+  type Counts,
+  countFrom,
+  errorRate,
+  missesOf,
+  noCounts,
+  type Versions,
+} from './counts.ts';
 import { StratifiedTest } from './stratified-test.ts';
 
 /** Consecutive samples of one entry node. Requests are compared only within their stratum. */
@@ -41,7 +49,7 @@ export class TrafficComparison {
   readonly #warmUpMs: number;
   readonly #strata = new Map<string, Stratum>();
   readonly #errors = new StratifiedTest({ oddsRatio: TOLERATED_ERROR_ODDS_RATIO, alpha: ALPHA });
-  readonly #notFound = new StratifiedTest({ oddsRatio: TOLERATED_ERROR_ODDS_RATIO, alpha: ALPHA });
+  readonly #misses = new StratifiedTest({ oddsRatio: TOLERATED_ERROR_ODDS_RATIO, alpha: ALPHA });
   readonly #latency = CUTOFFS.map((cutoff) => ({
     cutoff,
     // The Bonferroni correction.
@@ -86,8 +94,8 @@ export class TrafficComparison {
     );
   }
 
-  hasMoreNotFound(isComplete: boolean): boolean {
-    return exceeds(this.#notFound, ERRORS, isComplete);
+  hasMoreMisses(isComplete: boolean): boolean {
+    return exceeds(this.#misses, ERRORS, isComplete);
   }
 
   /** The highest bucket that too many of the canary's requests reached, if any. */
@@ -108,8 +116,8 @@ export class TrafficComparison {
     this.#compared.canary += canary.requests;
     const failed = ({ errors, requests }: Counts) => ({ hits: errors, total: requests });
     this.#errors.add({ stable: failed(stable), canary: failed(canary) }, elapsedMs);
-    const missed = ({ notFound, requests }: Counts) => ({ hits: notFound, total: requests });
-    this.#notFound.add({ stable: missed(stable), canary: missed(canary) }, elapsedMs);
+    const missed = (counts: Counts) => ({ hits: missesOf(counts), total: counts.requests });
+    this.#misses.add({ stable: missed(stable), canary: missed(canary) }, elapsedMs);
     if (stratum.openedMs >= this.#warmUpMs) this.#addLatency(stratum, elapsedMs);
   }
 

@@ -19,8 +19,8 @@ export const SAMPLING_TABLES = [
   // Started, open, answered and failed. An entry that expires and returns between two reads hides
   // a request, so the expiry is long and no common period.
   table(TABLES.requests, '431m', 'conn_cnt,conn_cur,gpc0,gpc1'),
-  // The number of responses in a bucket, the sum of their milliseconds, and those with 404.
-  table(TABLES.latencies, '47s', 'conn_cnt,gpt0,gpc0'),
+  // The number of responses in a bucket, the sum of their milliseconds, and those with 404 and with 400.
+  table(TABLES.latencies, '47s', 'conn_cnt,gpt0,gpc0,gpc1'),
   table(TABLES.holds, '10s', 'conn_cur'),
 ];
 
@@ -72,6 +72,7 @@ export function samplingRules({ serviceId, canaryHeader }: HostRoute): string[] 
     `http-response track-sc1 var(txn.sample),concat(/,res.bucket,/fine) table ${TABLES.latencies} unless { status 101 }`,
     'http-response sc-set-gpt0(1) sc1_get_gpt0,add(res.ms)',
     `http-response sc-inc-gpc0(1) if ${IS_NOT_FOUND}`,
+    'http-response sc-inc-gpc1(1) if { status 400 }',
     `http-response sc-inc-gpc0(2) unless { status ge 500 } || ${IS_DISGUISED_ERROR} || ${hasFailedOver}`,
     ...when(canaryHeader, `http-response sc-inc-gpc1(2) if ${isSound} ${hasFailedOver}`),
     // Only these rules also see HAProxy's own errors, and before 2.8 they have no sc-inc-gpc1.

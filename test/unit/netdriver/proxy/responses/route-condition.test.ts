@@ -95,3 +95,37 @@ test('steady and flapping failures stop changing the report', () => {
     );
   }
 });
+
+/** The states of a route whose task is replaced after a minute. */
+function acrossRelease(before: Traffic, after: Traffic): (string | undefined)[] {
+  const traffic: Traffic = (second, dice) => (second < 60 ? before : after)(second, dice);
+  return states(changes(300, traffic, (second) => (second < 60 ? 't1' : 't2')));
+}
+
+const visitor = (second: number, status: number, path = '/'): Logged => ({
+  status,
+  path,
+  client: `2001:db8::${second}`,
+});
+const visitors: Traffic = (second) => [visitor(second, 200)];
+
+test('a release that answers 400 to what its predecessor served is noticed', () => {
+  assert.deepEqual(
+    acrossRelease(visitors, (second) => [visitor(second, 400)]),
+    ['down'],
+  );
+  assert.deepEqual(
+    acrossRelease(() => [{ status: 200 }], between(0, 200, 400)),
+    ['down', 'ok'],
+  );
+  const withAssets: Traffic = (second) => [visitor(second, 400), visitor(second, 200, '/a.css')];
+  assert.deepEqual(acrossRelease(visitors, withAssets), ['degraded']);
+});
+
+const HARMLESS_400: Record<string, Traffic> = {
+  "one client's malformed requests": () => [{ status: 400 }],
+  "scanners' 400s": (second) => [...scanner(second, 400), visitor(second, 400, '/.env')],
+  "an API's ordinary 400s": (second, dice) => [visitor(second, dice() < 0.8 ? 400 : 200)],
+};
+for (const [title, traffic] of Object.entries(HARMLESS_400))
+  test(`${title} raise nothing`, () => assert.deepEqual(acrossRelease(visitors, traffic), []));

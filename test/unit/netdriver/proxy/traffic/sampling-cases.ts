@@ -51,6 +51,25 @@ export function samplingCases(program: string): void {
     assert.deepEqual([canary?.requests, canary?.errors, canary?.notFound], [6, 2, 1]);
   });
 
+  it("counts a task's 400s and successes", async (t) => {
+    const shop = await Shop.open(t, program);
+    const app: RequestListener = ({ url }, response) =>
+      response.writeHead(Number(url?.slice(1))).end();
+    shop.node.setTasks(await shop.task('app', app));
+    await shop.assign({ isChecked: true });
+    await shop.node.proxy.takeChecked();
+    for (const path of ['/200', '/304', '/400', '/400', '/400', '/403', '/404'])
+      await shop.send({ path });
+    const { stable } = await shop.sample();
+    assert.deepEqual([stable?.requests, stable?.badRequests, stable?.notFound], [7, 3, 1]);
+    const tasks: TaskResponses[] = [];
+    await eventually(async () => {
+      tasks.push(...(await shop.node.proxy.takeChecked()).flatMap((one) => one.tasks));
+      const { requests, badRequests, served } = sumOf(tasks);
+      assert.deepEqual([requests, badRequests, served], [7, 3, 2]);
+    });
+  });
+
   it('counts gRPC statuses, per version and in an update per task', async (t) => {
     const shop = await Shop.open(t, program, ',protocol=h2c');
     const server = createServer().on('stream', (stream, headers) =>

@@ -27,6 +27,9 @@ const failsBetween =
 const misses =
   (rate: number): Version =>
   (_, dice) => ({ ms: 20, isNotFound: dice < rate });
+const rejects =
+  (rate: number): Version =>
+  (_, dice) => ({ ms: 20, isBadRequest: dice < rate });
 const hangs: Version = () => undefined;
 const fine = takes(20);
 
@@ -57,6 +60,10 @@ const PASSES: readonly [string, Version, Version][] = [
   ['nearly twice the latency', takes(65), takes(127)],
   ['a scanner', misses(0.8), misses(0.8)],
   ['requests for old assets', fine, misses(0.6)],
+  ["an API's ordinary 400s", rejects(0.7), rejects(0.7)],
+  ['stricter validation', rejects(0.05), rejects(0.3)],
+  ['400 instead of 404 for a scanner', misses(0.8), rejects(0.8)],
+  ['400 instead of 500 for malformed requests', fails(0.7), rejects(0.7)],
   ['a shared outage', failsBetween(0, 30_000), failsBetween(0, 30_000)],
   ['a blip of the new task', fine, failsBetween(30_000, 32_000)],
   ['a fix of fast errors', () => ({ ms: 1, isError: true }), takes(80)],
@@ -92,6 +99,8 @@ const FAILURES: readonly [string, Version, Version, withinMs: number, RegExp][] 
   ['60 ms against 150 ms', takes(60), takes(150), 16_000, /slower/],
   ['70 ms against 180 ms', takes(70), takes(180), 16_000, /median latency 1[78]\d ms against 6\d/],
   ['only 404', misses(0.7), misses(1), 12_000, /answered 404 to (\d+) of \1 requests/],
+  ['only 400', fine, rejects(1), 12_000, /answered 400 to (\d+) of \1 requests.* old one to 0 of/],
+  ['400 apart from static files', misses(0.1), rejects(0.75), 12_000, /answered 400 to/],
   ['no response', fine, hangs, 10_000, /answered no request for 10s/],
 ];
 for (const [title, stable, canary, withinMs, reason] of FAILURES) {

@@ -27,6 +27,7 @@ export interface Response {
   readonly ms: number;
   readonly isError?: boolean;
   readonly isNotFound?: boolean;
+  readonly isBadRequest?: boolean;
 }
 
 export interface Traffic {
@@ -91,11 +92,11 @@ function drawCounts(
     if (response) countResponse(isCanary ? counts.canary : counts.stable, response);
   }
   const isOld = node < (traffic.oldNodes ?? 0);
-  const reported = ({ requests, errors, latency, notFound, fine }: Counts) => ({
+  const reported = ({ requests, errors, latency, notFound, badRequests, fine }: Counts) => ({
     requests,
     errors,
     latency,
-    ...(!isOld && { notFound, fineLatency: { counts: fine } }),
+    ...(!isOld && { notFound, badRequests, fineLatency: { counts: fine } }),
   });
   return { stable: reported(counts.stable), canary: reported(counts.canary) };
 }
@@ -107,10 +108,14 @@ function countIn(histogram: number[], bounds: readonly number[], ms: number): vo
   histogram[bucket]!++;
 }
 
-export function countResponse(counts: Counts, { ms, isError, isNotFound }: Response): void {
+export function countResponse(
+  counts: Counts,
+  { ms, isError, isNotFound, isBadRequest }: Response,
+): void {
   countIn(counts.latency, LATENCY_BOUNDS_MS, ms);
   countIn(counts.fine, FINE_BOUNDS_MS, ms);
   if (isNotFound) counts.notFound++;
+  if (isBadRequest) counts.badRequests++;
   counts.requests++;
   if (isError) counts.errors++;
 }
