@@ -2,11 +2,6 @@
 
 import { routedPortsOf } from '../../common/edge/routed-ports.ts';
 import {
-  LISTEN_TIMEOUT_LABEL,
-  LISTEN_TIMEOUT_MAX_MS,
-  parseListenTimeout,
-} from '../../common/workloads/labels/listen-timeout.ts';
-import {
   isRoutedPort,
   openedPorts,
   targetOf,
@@ -16,12 +11,9 @@ import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts
 import { type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
 import { claimOf, routesOf } from './routes/hosts.ts';
 import { isDirty } from './services/dirty.ts';
+import { listenTimeoutMs } from './services/update-config.ts';
 import { reasonOf } from './tasks/reason.ts';
 import { isRunnable, isRunning } from './tasks/tasks.ts';
-
-const DEFAULT_TIMEOUT_MS = 150_000;
-/** The default timeout is at least this multiple of the predecessor's startup time. */
-const STARTUP_FACTOR = 2;
 
 /** By the tasks of a service, which one plan would otherwise search for each of its new slots. */
 const listeningReplicas = new WeakMap<readonly Task[], Task | undefined>();
@@ -52,9 +44,8 @@ function awaitedPorts(task: Task): string[] {
  */
 export function listenWaitFor(service: Service, succession: Succession): ListenWait | undefined {
   if (watchedPorts(service.spec?.endpoint).length === 0) return undefined;
-  const configuredMs = parseListenTimeout(service.spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]);
   const old = predecessorOf(succession);
-  if (!old || configuredMs === 0) return undefined;
+  if (!old || listenTimeoutMs(service) === 0) return undefined;
   const inherited = awaitedPorts(old).length > 0 ? old.listenWait : undefined;
   const isRestart = !succession.isMove && !isDirty(service, old, undefined);
   if (isRestart && !inherited) return undefined;
@@ -62,13 +53,8 @@ export function listenWaitFor(service: Service, succession: Succession): ListenW
   if (ports.length === 0) return undefined;
   const startupMs = (inherited ?? listenStatusOf(old))?.startupMs ?? 0;
   const hasTimedOut = inherited?.timeoutMs === 0 || reasonOf(old) === TaskReason.LISTEN_TIMEOUT;
-  const timeoutMs = isRestart && hasTimedOut ? 0 : (configuredMs ?? defaultTimeoutMs(startupMs));
+  const timeoutMs = isRestart && hasTimedOut ? 0 : listenTimeoutMs(service, startupMs);
   return { ports, timeoutMs, startupMs };
-}
-
-function defaultTimeoutMs(startupMs: number): number {
-  const scaledMs = STARTUP_FACTOR * Math.ceil(startupMs / 1_000) * 1_000;
-  return Math.min(Math.max(DEFAULT_TIMEOUT_MS, scaledMs), LISTEN_TIMEOUT_MAX_MS);
 }
 
 /** Another replica stands in if the slot is new, or its task has not listened yet. */

@@ -9,6 +9,7 @@ import type { ReadTx } from '../store/types.ts';
 import { listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
 import { unreachablePeersOf } from './nodes/unreachable-peers.ts';
+import { isOld } from './services/dirty.ts';
 import { isJob, replicasOf } from './specs/modes.ts';
 import { nameOf } from './specs/specs.ts';
 import { byAge, isRunnable, isRunning, stateOf } from './tasks/tasks.ts';
@@ -116,4 +117,17 @@ function hasCompleted(tasks: readonly Task[]): boolean {
 export function startAdvice(service: Service): string {
   const stack = stackOf('service', service);
   return `To start it: "swarmctl stack start -p ${stack} ${nameOf(service.spec)}".`;
+}
+
+/** Oldest first. */
+export function runningTasks(tx: ReadTx, { id }: Service): Task[] {
+  return tx
+    .find('task', { serviceId: id })
+    .filter((task) => isRunnable(task) && isRunning(task) && !isDown(tx.get('node', task.nodeId)))
+    .sort(byAge);
+}
+
+/** A running task that the service's spec does not replace. */
+export function currentTask(tx: ReadTx, service: Service): Task | undefined {
+  return runningTasks(tx, service).find((task) => !isOld(tx, service, task));
 }

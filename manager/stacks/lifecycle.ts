@@ -8,16 +8,16 @@ import { refuseInCanary } from '../admission/service/policies.ts';
 import { preStartOf } from '../admission/stack/pre-start.ts';
 import { type ControlContext, requireObject, writeObject } from '../admission/write.ts';
 import { healthOf } from '../model/health/convergence.ts';
+import { hasReplacedAll, isRejected } from '../model/releases/facts.ts';
 import { withForcedUpdate } from '../model/services/dirty.ts';
 import { nextIteration } from '../model/services/jobs.ts';
-import { isUpdating } from '../model/services/update-config.ts';
 import { isJob } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx, WriteTx } from '../store/types.ts';
+import { advanced } from '../workloads/releases/apply.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
-import { withWakingUpdate } from '../workloads/services/write-steps.ts';
 
 type Change = (tx: WriteTx, service: Service, now: number) => Service;
 
@@ -31,14 +31,14 @@ export const startService = operation((tx, service, now) => {
   if (service.oneOff) return releaseTask(tx, service);
   requireOperable(tx, service);
   const started = withStopped(tx, service, undefined, now);
-  if (healthOf(tx, started, { now, sinceIndex: 0 }).isExhausted) return restarted(started, now);
-  return service.stopped ? withWakingUpdate(tx, service, started, now) : started;
+  const { isExhausted } = healthOf(tx, started, { now, sinceIndex: 0 });
+  return isExhausted ? restarted(tx, started, now) : started;
 });
 
 export const restartService = operation((tx, service, now) => {
   requireOperable(tx, service);
   refuseInCanary(service, 'restart');
-  return restarted(withStopped(tx, service, undefined, now), now);
+  return restarted(tx, withStopped(tx, service, undefined, now), now);
 });
 
 function operation(change: Change) {
@@ -53,18 +53,18 @@ function operation(change: Change) {
   };
 }
 
-function restarted(service: Service, now: number): Service {
+function restarted(tx: ReadTx, service: Service, now: number): Service {
   const { spec, meta, cronStatus } = service;
   if (cronStatus || !spec) return service;
   if (isJob(service)) return { ...service, jobStatus: nextIteration(service, now) };
-  return {
-    ...service,
-    spec: withForcedUpdate(spec),
-    specVersion: meta?.version,
-    updateStatus: undefined,
-    // An update that is under way keeps its automatic rollback.
-    isRestart: service.isRestart || !isUpdating(service),
-  };
+  if (isRejected(service) && !hasReplacedAll(service)) {
+    throw failedPrecondition(
+      `a restart of ${nameOf(spec)} would roll out its rejected release`,
+      `First deploy a fix, or run "swarmctl service rollback ${nameOf(spec)}".`,
+    );
+  }
+  const written = { spec: withForcedUpdate(spec), version: meta?.version };
+  return advanced(tx, service, now, { kind: 'restart', written });
 }
 
 /** The client of a one-off job has attached to its container. */

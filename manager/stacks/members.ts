@@ -28,9 +28,7 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
         0,
       );
     // `stack start` and `stack run` must not wait for a promotion.
-    const stable = activeCanary(service)
-      ? { ...stableVersionOf(service), canaryStatus: undefined }
-      : service;
+    const stable = activeCanary(service) ? stableVersionOf(service) : service;
     const progress = healthOf(tx, stable, { now, sinceIndex });
     members.push({
       ...statusOf(tx, name, { key, progress }),

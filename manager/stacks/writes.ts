@@ -2,6 +2,7 @@
 
 import { newId } from '../../common/base/ids.ts';
 import type { Service, StackStamp } from '../../proto/gen/swarm/objects.ts';
+import { Candidate_Check as Check } from '../../proto/gen/swarm/releases.ts';
 import type { ContainerSpec, NetworkSpec, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
 import { StackEntry_Action as Action, type StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { VolumeGroup } from '../../proto/gen/swarm/volumes.ts';
@@ -12,21 +13,22 @@ import { revokeGrants } from '../admission/service/volumes/access.ts';
 import { preStartName, preStartSpec, withStepLimits } from '../admission/stack/pre-start.ts';
 import { byId, byName, findByName, isSameSpec, mergedSpec } from '../admission/stack/specs.ts';
 import { requireObject, type WriteContext } from '../admission/write.ts';
+import type { ReleaseEvent } from '../model/releases/advance.ts';
+import { isUpdatePaused, openCandidate } from '../model/releases/facts.ts';
 import { routesOf } from '../model/routes/hosts.ts';
 import { isSameMessage } from '../model/same-message.ts';
 import { activeCanary } from '../model/services/canary.ts';
 import { withForcedUpdate } from '../model/services/dirty.ts';
-import { isUpdatePaused } from '../model/services/update-config.ts';
 import { isJob } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { serviceOf } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
 import { insertNetwork } from '../workloads/networks/operations.ts';
+import { advanced } from '../workloads/releases/apply.ts';
 import { putFile } from '../workloads/secrets/operations.ts';
 import { putService } from '../workloads/services/operations.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
-import { withWakingUpdate } from '../workloads/services/write-steps.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
 import { withoutEntryRoutes } from './plan/taken-routes.ts';
@@ -108,12 +110,19 @@ export function writeStep(
     ...(literalLabels && { literalLabels }),
   };
   const restarts = entry.action === Action.RESTART;
-  const isSame = current && !restarts && isSameSpec(before, spec) && !isUpdatePaused(current);
+  const isSame =
+    current &&
+    !restarts &&
+    isSameSpec(before, spec) &&
+    !isUpdatePaused(current) &&
+    (activeCanary(current) || !openCandidate(current));
   if (isSame && activeCanary(current)) tx.update('service', { ...current, stackStamp: stamp });
   else if (isSame) {
-    const kept = context.policy?.withSafePreviousSpec(tx, current) ?? current;
     // The status of an earlier rollback by the orchestrator must not count against this revision.
-    tx.update('service', { ...kept, stackStamp: stamp, updateStatus: undefined });
+    const events: ReleaseEvent[] = [{ kind: 'retry', check: Check.JUDGE }];
+    if (context.policy?.hasRevokedPrevious(tx, current)) events.push({ kind: 'forget' });
+    const kept = advanced(tx, current, context.clock.now(), ...events);
+    tx.update('service', { ...kept, stackStamp: stamp });
   } else {
     const wanted = current && restarts && !isJob({ spec }) ? withForcedUpdate(spec) : spec;
     writeService(context, tx, {
@@ -140,8 +149,7 @@ function writeStopped(
   const before = changes && findByName(tx, 'service', nameOf(spec));
   if (!before) return;
   const now = context.clock.now();
-  const changed = withStopped(tx, before, isOnDemand ? { isOnDemand } : undefined, now);
-  const after = current ? withWakingUpdate(tx, current, changed, now) : changed;
+  const after = withStopped(tx, before, isOnDemand ? { isOnDemand } : undefined, now);
   admitFeatures(tx, 'service', { before, after });
   tx.update('service', after);
 }

@@ -9,6 +9,7 @@ import {
 import { type ConfigSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { isIngress, isOverlay } from '../../model/networks/networks.ts';
 import { type OwnedKind, owningStack } from '../../model/owners.ts';
+import { rollbackTarget } from '../../model/releases/facts.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { outOfSequence } from '../../store/errors.ts';
@@ -72,7 +73,8 @@ export function authorizeServiceUpdate(actor: Actor, request: UpdateServiceReque
   if (version > (service.meta?.version?.index ?? 0)) throw outOfSequence();
   if (request.rollback === Rollback.PREVIOUS) {
     const scope = scopeOf(tx, caller);
-    const violations = judgeRollback(scope, subjectOf(stored), subjectOf(previousSpec));
+    const target = rollbackTarget(service, request.restoresRelease)?.spec ?? stored;
+    const violations = judgeRollback(scope, subjectOf(stored), subjectOf(target));
     refuseViolations(caller, `roll back service ${name}`, violations);
     return;
   }

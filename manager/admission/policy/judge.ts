@@ -149,6 +149,17 @@ export function judgeRollback(scope: Scope, from: Subject | undefined, to: Subje
   return exceeding(needed, from && needed.length > 0 ? [...needsOf(scope, from)] : []);
 }
 
+/** Whether a service needs no further privilege to return from `stored` to `spec`. */
+export function mayRestore(
+  scope: Scope,
+  stored: ServiceSpec | undefined,
+  spec: ServiceSpec | undefined,
+): boolean {
+  if (!stored || !spec) return true;
+  const from: Subject = { kind: 'service', spec: stored, stored };
+  return judgeRollback(scope, from, { ...from, spec }).length === 0;
+}
+
 function* needsOf(scope: Scope, subject: Subject): Iterable<ContainerPrivilege | string> {
   const { name = '', labels = {} } = subject.spec.annotations ?? {};
   const { context, stored, violations } = judgeOwnership(scope, subject);

@@ -1,4 +1,5 @@
 // Applies the label table to what a deployer writes.
+
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import {
   DOCKER_SWARM_PREFIX,
@@ -7,6 +8,7 @@ import {
   type LabelledKind,
 } from '../../../common/workloads/labels/table.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
+import { knownSpecs } from '../../model/releases/facts.ts';
 import type { Context, Labels } from './scope.ts';
 
 /** Compose's `labels` and `deploy.labels` are easily confused. That is harmless, so it is not refused. */
@@ -58,7 +60,7 @@ function* storedLabels({ tx, name, stack }: Context): Iterable<string> {
   const members = stack ? tx.find('service', { stack }) : [];
   const steps = members.filter(({ stackStamp }) => stackStamp?.preStartOf === name);
   const containers = [...tx.find('service', { name }), ...steps]
-    .flatMap(({ spec, previousSpec }) => [spec, previousSpec])
+    .flatMap(knownSpecs)
     .flatMap((spec) => containersIn(spec?.task));
   for (const { labels, mounts } of containers) {
     for (const [key, value] of Object.entries(labels)) yield identity('container', key, value);

@@ -9,6 +9,7 @@ import { activeOptions, optionLabel } from '../../../common/workloads/options/la
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
+import type { Version } from '../../../proto/gen/swarm/types.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { portIdentity } from '../../model/networks/allow-lists.ts';
 import { attachmentsOf, driverOf } from '../../model/networks/networks.ts';
@@ -47,6 +48,9 @@ export interface ServiceWrite {
   readonly spec: ServiceSpec;
   /** The version of the service whose spec the client has edited. */
   readonly readVersion?: number | undefined;
+  /** The spec version that a rollback restores. */
+  readonly version?: Version | undefined;
+  readonly skipsResponseCheck?: boolean | undefined;
   /** The spec is that of an earlier revision of the stack. */
   readonly isStackRollback?: boolean;
   /** It completes a release that has had its canary. */
@@ -60,17 +64,17 @@ export interface ServiceWrite {
   readonly takesRoutes?: boolean | undefined;
 }
 
-export function takingOf({
-  source,
-  admission,
-  takesRoutes,
-  isStackRollback,
-}: ServiceWrite): Taking {
+export function isRollback({ source, isStackRollback }: ServiceWrite): boolean {
+  return source === 'rollback' || Boolean(isStackRollback);
+}
+
+export function takingOf(write: ServiceWrite): Taking {
+  const { source, admission, takesRoutes } = write;
   const planned = new Set(admission?.takenRoutes.map(({ route }) => route));
   return {
     takes: (name) => (source === 'client' ? takesRoutes === true : planned.has(name)),
     awaitsDeploy: source === 'stack',
-    isProbed: source !== 'rollback' && !isStackRollback,
+    isProbed: !isRollback(write) && !write.skipsResponseCheck,
   };
 }
 
@@ -94,8 +98,8 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   spec = withAdmittedCount(spec, stored, write);
 
   // The spec and its references. That of a rollback was valid once, so only the limits apply to it.
-  const isRollback = write.source === 'rollback';
-  if (isRollback) {
+  const isPrevious = write.source === 'rollback';
+  if (isPrevious) {
     refuseRemovedReferences(tx, id, spec);
     check(specOverLimits);
   } else {
@@ -116,7 +120,7 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
   check((one) => totalsOverLimits(tx, id, one));
 
   // Immutable fields.
-  if (stored && !isRollback) refuseFixedChanges(stored.spec, spec);
+  if (stored && !isPrevious) refuseFixedChanges(stored.spec, spec);
   if (stored) validateCronUpdate(stored, spec);
 
   // Routes. Since a previous spec was stored, a certificate may have expired or a route been taken.
@@ -127,13 +131,13 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
     ...takingOf(write),
     caller: write.caller,
   });
-  if (isRollback) refuseDroppingTakenRoutes(base, new Set(routesOf(spec).map(routeName)));
+  if (isPrevious) refuseDroppingTakenRoutes(base, new Set(routesOf(spec).map(routeName)));
   else spec = withSparePorts(spec, base.spec);
 
   // Volume policies are defaulted late: they need a valid spec, and are subject to the feature gates.
-  const service = { ...base, spec, previousSpec: base.spec };
+  const service = { ...base, spec };
   const admitted = withVolumeDefaults(tx, { service, stored, group: write.group });
-  if (!isRollback && !write.isStackRollback) {
+  if (!isRollback(write)) {
     // A pre-start step is judged with its service.
     if (!spec.annotations?.labels[PRE_START_LABEL]) {
       admitWritersChange(tx, stored, admitted);

@@ -3,6 +3,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { EntryAdmission } from '../../../proto/gen/swarm/stack_limits.ts';
 import { owningStack } from '../../model/owners.ts';
+import { viewWith } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { canaryUseRefusal, useRefusal } from '../../model/stack-limits/headroom.ts';
@@ -10,7 +11,6 @@ import type { ReadTx } from '../../store/types.ts';
 import { takenHosts } from '../policy/routes.ts';
 import { routeConflict } from '../routes/conflicts.ts';
 import { portRefusal } from './published-ports.ts';
-import { automaticRollbackSpec } from './route-rollback.ts';
 
 /** The error if storing `service` would exceed its stack's limits, or publish a port that it may not. */
 export function limitRefusal(
@@ -37,11 +37,7 @@ export function automaticRollbackRefusal(
   spec: ServiceSpec,
 ): SwarmError | undefined {
   const stack = owningStack('service', service);
-  const restored = {
-    ...service,
-    spec: automaticRollbackSpec(tx, service, spec),
-    canaryStatus: undefined,
-  };
+  const restored = viewWith({ ...service, spec }, {});
   return (
     limitRefusal(tx, restored, stack ? [stack] : []) ??
     routeConflict(tx, restored) ??

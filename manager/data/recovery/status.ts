@@ -8,7 +8,7 @@ import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { type HealthOptions, healthOf } from '../../model/health/convergence.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
-import { isUpdatePaused } from '../../model/services/update-config.ts';
+import { isUpdatePaused } from '../../model/releases/facts.ts';
 import { servingOf } from '../../model/serving.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { nameOf } from '../../model/specs/specs.ts';

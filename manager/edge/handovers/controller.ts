@@ -9,12 +9,13 @@ import {
 } from '../../controller/controller.ts';
 import { claimsOf, isWaiting } from '../../model/routes/handovers.ts';
 import { claimOf } from '../../model/routes/hosts.ts';
-import { newResponseCheck } from '../../model/routes/response-check.ts';
+import { probeLimits } from '../../model/routes/response-check.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { probe, type SendProbe } from '../../workloads/response-checks/probe.ts';
+import { ProbeCheck } from '../../workloads/response-checks/probe-check.ts';
 import { dueRoutes, noteFailure, passRoutes } from './pass.ts';
-import { comparisonsOf, firstFailure } from './responses.ts';
+import { comparisonsOf } from './responses.ts';
 
 const PROBE_INTERVAL_MS = 2_000;
 
@@ -29,8 +30,8 @@ export class RouteHandovers implements Controller {
   readonly name = 'route-handovers';
   readonly #components: Components;
   readonly #waiting = new Set<string>();
-  /** By service ID, since when it has been answering with errors. Monotonic. */
-  readonly #failingSince = new Map<string, number>();
+  /** By service ID. */
+  readonly #checks = new Map<string, ProbeCheck>();
 
   constructor(components: Components) {
     this.#components = components;
@@ -46,6 +47,8 @@ export class RouteHandovers implements Controller {
       return keysFor('service', [change.object.serviceId]);
     if (change.kind !== 'service') return [];
     const service = change.object;
+    if (change.type === 'update' && change.old.specVersion?.index !== service.specVersion?.index)
+      this.#checks.delete(service.id);
     return waits(service) || this.#waiting.has(service.id) ? keysFor('service', [service]) : [];
   }
 
@@ -54,7 +57,7 @@ export class RouteHandovers implements Controller {
     const service = store.view((tx) => tx.get('service', id));
     if (!service || !waits(service)) {
       this.#waiting.delete(id);
-      this.#failingSince.delete(id);
+      this.#checks.delete(id);
       return;
     }
     this.#waiting.add(id);
@@ -69,7 +72,7 @@ export class RouteHandovers implements Controller {
       logger.info({ route, from: holder, to: nameOf(service.spec) }, 'handed a route over');
   }
 
-  /** Errors are stored only once they outlast the response timeout, since the tasks may still be starting. */
+  /** Errors are stored only once they outlast their time limit, since the tasks may still be starting. */
   async #answersWell(
     service: Service,
     due: readonly Route[],
@@ -77,19 +80,20 @@ export class RouteHandovers implements Controller {
   ): Promise<boolean> {
     const { clock, sendProbe, store } = this.#components;
     if (!sendProbe) return true;
-    const failure = await firstFailure(
+    const check = this.#checks.get(service.id) ?? new ProbeCheck();
+    this.#checks.set(service.id, check);
+    const { kind, failure } = await check.attempt(
       (subject) => probe((request) => sendProbe(request, signal), subject),
       store.view((tx) => comparisonsOf(tx, service, due)),
+      probeLimits(service),
+      clock.monotonic(),
     );
-    if (!failure) {
-      this.#failingSince.delete(service.id);
+    if (kind === 'passed') {
+      this.#checks.delete(service.id);
       return true;
     }
     wakeIn(PROBE_INTERVAL_MS);
-    const since = this.#failingSince.get(service.id) ?? clock.monotonic();
-    this.#failingSince.set(service.id, since);
-    const isLasting = clock.monotonic() - since >= (newResponseCheck(service)?.timeoutMs ?? 0);
-    if (isLasting && !claimsOf(service).some(({ handoverFailure }) => handoverFailure))
+    if (kind !== 'pending' && !claimsOf(service).some(({ handoverFailure }) => handoverFailure))
       await store.update((tx) => noteFailure(tx, service.id, failure));
     return false;
   }

@@ -6,6 +6,7 @@ import { Stack_State as State } from '../../../proto/gen/swarm/stacks.ts';
 import { withoutRoutes } from '../../admission/routes/derive.ts';
 import { healthOf } from '../../model/health/convergence.ts';
 import { owningStack } from '../../model/owners.ts';
+import { mapFormerSpecs } from '../../model/releases/record.ts';
 import { claimsOf, claimsOfRoute, isAnswered, isWaiting } from '../../model/routes/handovers.ts';
 import { claimOf, routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
@@ -100,15 +101,16 @@ function awaitsStack(tx: ReadTx, service: Service, claims: readonly RouteClaim[]
   return stack?.state === State.FAILED && claims.some(({ awaitsDeploy }) => awaitsDeploy);
 }
 
-/** The previous spec loses the routes too, so that no rollback claims them. The tasks stay as they are. */
+/** Former specs lose the routes too, so that no rollback claims them. The tasks stay as they are. */
 function released(holder: Service, names: ReadonlySet<string>): Service {
-  const without = (spec: ServiceSpec | undefined) =>
-    spec && { ...withoutRoutes(spec, names), endpoint: spec.endpoint };
+  const without = (spec: ServiceSpec) => ({
+    ...withoutRoutes(spec, names),
+    endpoint: spec.endpoint,
+  });
   const claims = claimsOf(holder).filter(({ route }) => !names.has(route));
   return {
-    ...holder,
-    spec: without(holder.spec),
-    previousSpec: without(holder.previousSpec),
+    ...mapFormerSpecs(holder, without),
+    spec: holder.spec && without(holder.spec),
     routeClaims: claims.length > 0 ? { ...holder.routeClaims, claims } : undefined,
   };
 }

@@ -4,19 +4,19 @@ import { groupBy } from '../../../common/base/group-by.ts';
 import { CanaryStatus_Phase as CanaryPhase } from '../../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
-  TaskReason,
-  TaskState,
-  UpdateStatus_UpdateState as UpdateState,
-} from '../../../proto/gen/swarm/types.ts';
+  Rollout_Kind as RolloutKind,
+  Rollout_State as RolloutState,
+} from '../../../proto/gen/swarm/releases.ts';
+import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { acceptsTasks } from '../nodes/nodes.ts';
+import { isRejected, isUpdatePaused, isUpdating, rolloutOf } from '../releases/facts.ts';
 import { awakeMin, isSleeping } from '../services/autoscale.ts';
 import { activeCanary, rejectedCanary } from '../services/canary.ts';
 import { isDirty } from '../services/dirty.ts';
 import { awaitedJobs } from '../services/job-exclusion.ts';
 import { jobOutcome, latestIteration } from '../services/jobs.ts';
 import { slotKey } from '../services/slots.ts';
-import { isUpdatePaused, isUpdating } from '../services/update-config.ts';
 import { faultText, servingOf } from '../serving.ts';
 import { isJob, replicasOf } from '../specs/modes.ts';
 import { reasonOf } from '../tasks/reason.ts';
@@ -108,7 +108,7 @@ function canaryHealth(
   }
   return {
     state: desired === 0 ? 'ready' : 'updating',
-    message: service.updateStatus?.message,
+    message: rolloutOf(service)?.message,
     upToDate,
     desired,
     canary: canary.phase === CanaryPhase.STARTING ? 'starting' : 'running',
@@ -157,17 +157,17 @@ function serviceHealth(
     desired,
     hasStarted: current.some(hasStarted),
   };
-  const { state, message: status } = service.updateStatus ?? {};
+  const { kind, state, message: status } = rolloutOf(service) ?? {};
+  const isRollback = kind === RolloutKind.ROLLBACK;
   // A quick rollback may complete before the rollout sees it start.
-  const message = state === UpdateState.ROLLBACK_COMPLETED ? 'update rolled back' : status;
+  const message = isRollback && state === RolloutState.DONE ? 'update rolled back' : status;
   const updateFailure = () => {
     const task = tasks.findLast(endedByItself);
     const cause =
       task && !message?.includes(exitOf(task)) ? `${message}: ${exitOf(task)}` : message;
     return { ...counts, state: 'failed' as const, message: cause, failedTask: task?.id };
   };
-  if (options.wasWritten && state !== undefined && state >= UpdateState.ROLLBACK_STARTED)
-    return updateFailure();
+  if (options.wasWritten && (isRollback || isRejected(service))) return updateFailure();
 
   const hasOldTasks = tasks.some((task) => isRunnable(task) && !isCurrent(task));
   const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);

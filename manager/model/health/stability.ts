@@ -1,6 +1,6 @@
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
-import { isUpdating } from '../services/update-config.ts';
+import { isUpdating } from '../releases/facts.ts';
 import { isOwnFailure } from '../tasks/reason.ts';
 import { isRunnable, stateSince } from '../tasks/tasks.ts';
 import { STABLE_MS, STABLE_WHEN_READY_MS } from '../thresholds.ts';

@@ -5,14 +5,21 @@ import { RESPONSE_TIMEOUT } from '../../../common/edge/routes/response-timeout.t
 import { parseTimeout } from '../../../common/formats/timeout-label.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import {
+  Candidate_Phase as CandidatePhase,
+  Candidate_Check as Check,
+} from '../../../proto/gen/swarm/releases.ts';
+import {
   ResponseCheck_Phase as Phase,
   type ResponseCheck,
-  UpdateStatus_UpdateState as UpdateState,
 } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../nodes/cluster-level.ts';
+import { isRollingBack, isUpdating, openCandidate } from '../releases/facts.ts';
+import { recordOf } from '../releases/record.ts';
+import { listenTimeoutMs } from '../services/update-config.ts';
 import { hasEnded, isRunning } from '../tasks/tasks.ts';
-import { RESPONSE_TIMEOUT_MS } from '../thresholds.ts';
+import { RESPONSE_TIMEOUT_MS, UNAVAILABLE_FACTOR } from '../thresholds.ts';
+import { oneWriterVolumes } from '../volumes/local-volumes.ts';
 
 export const RESPONSES_FEATURE_LEVEL = 4;
 
@@ -29,6 +36,24 @@ export function newResponseCheck({ spec }: Service): ResponseCheck | undefined {
   return { phase: Phase.PROBING, timeoutMs, holdsTraffic: false, failure: '' };
 }
 
+/** How long a new task may not listen, answer like a server that is starting, and answer wrongly. */
+export type ProbeLimits = Readonly<Record<'closed' | 'starting' | 'wrong', number>>;
+
+export function probeLimits(service: Service, task?: Task): ProbeLimits {
+  const timeoutMs = newResponseCheck(service)?.timeoutMs ?? 0;
+  const closed = listenTimeoutMs(service, task?.listenWait?.startupMs);
+  const starting = Math.max(closed, UNAVAILABLE_FACTOR * timeoutMs);
+  // The only writer of a volume may be migrating it.
+  const isWriter = task && oneWriterVolumes(service).some(({ isWritable }) => isWritable);
+  return { closed, starting, wrong: isWriter ? starting : timeoutMs };
+}
+
+/** How long a task's own checks may keep it STARTING, on top of the progress deadline. */
+export function startWaitMs(service: Service, task: Task): number {
+  const heldMs = task.responseCheck?.holdsTraffic ? probeLimits(service, task).starting : 0;
+  return (task.listenWait?.timeoutMs ?? 0) + heldMs;
+}
+
 export function isUndecided(check: ResponseCheck | undefined): boolean {
   return check?.phase === Phase.PROBING || check?.phase === Phase.TRIAL;
 }
@@ -40,19 +65,24 @@ export function isUnproven(task: Task): boolean {
 }
 
 /** An update gives running tasks another target, which clients get only once the tasks have passed on it. */
-export function awaitsTargetCheck({ updateStatus }: Service): boolean {
-  const { state, targetCheck } = updateStatus ?? {};
-  const isOpen = state === UpdateState.UPDATING || state === UpdateState.PAUSED;
-  return isOpen && targetCheck !== undefined && targetCheck.phase !== Phase.PASSED;
+export function awaitsTargetCheck(service: Service): boolean {
+  const { candidate } = recordOf(service);
+  return candidate?.holdsTargets === true && candidate.check === Check.JUDGE;
+}
+
+/** The candidate is not accepted before the leader's probe has passed it. */
+export function awaitsProbe(service: Service): boolean {
+  const candidate = openCandidate(service);
+  if (candidate?.check !== Check.JUDGE || !newResponseCheck(service)) return false;
+  return candidate.phase <= CandidatePhase.CHECKING || awaitsTargetCheck(service);
 }
 
 /** The task runs, and its update may yet fail for what it answers. */
 export function isOnProbation(service: Service, task: Task): boolean {
-  const isUpdating = service.updateStatus?.state === UpdateState.UPDATING;
-  return isRunning(task) && ((isUpdating && awaitsTargetCheck(service)) || isUnproven(task));
+  return isRunning(task) && (awaitsProbe(service) || isUnproven(task));
 }
 
 /** Whether entry nodes report what each of the service's tasks answers. */
 export function reportsResponses(service: Service): boolean {
-  return service.updateStatus?.state === UpdateState.UPDATING && !!newResponseCheck(service);
+  return isUpdating(service) && !isRollingBack(service) && !!newResponseCheck(service);
 }

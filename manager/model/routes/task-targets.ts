@@ -15,6 +15,7 @@ import {
 } from '../../../common/edge/routes/target.ts';
 import type { Endpoint, RouteClaim, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { EarlierTarget } from '../../../proto/gen/swarm/routes.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../nodes/cluster-level.ts';
 import { hasStableVersion, stableVersionOf } from '../services/canary.ts';
@@ -167,4 +168,16 @@ export function exposesOldPort(route: Route, before: Route): boolean {
 
 export function namesakeOf(route: Route, routes: readonly Route[]): Route | undefined {
   return routes.find((one) => routeName(one) === routeName(route));
+}
+
+/** Whether a write is a release: it replaces tasks, or redirects their traffic. */
+export function changesRelease(
+  from: ServiceSpec | undefined,
+  to: ServiceSpec | undefined,
+): boolean {
+  const isRetargeted = (route: Route) => {
+    const before = namesakeOf(route, routesOf(from));
+    return route.port && before?.port && targetKey(targetOf(before)) !== targetKey(targetOf(route));
+  };
+  return changesTasks(from, to) || routesOf(to).some(isRetargeted);
 }

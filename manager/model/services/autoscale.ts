@@ -6,12 +6,14 @@ import type { AutoscalePolicy } from '../../../proto/gen/swarm/autoscale.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { mapFormerSpecs } from '../releases/record.ts';
 import { replicasOf } from '../specs/modes.ts';
+import { withCurrentCredentials } from '../specs/sidecars.ts';
 import { isRunnable } from '../tasks/tasks.ts';
 import { oneWriterVolumes, servicePolicy } from '../volumes/local-volumes.ts';
 import { endedManyWriters, manyWritersRemedy } from '../volumes/many-writers.ts';
 import { describeData } from '../volumes/obstacles.ts';
-import { hasStableVersion } from './canary.ts';
+import { hasStableVersion, stableReplicas, stableVersionOf } from './canary.ts';
 
 export type ScaleLimitCause = 'max' | 'stack-limit' | 'unschedulable';
 
@@ -37,11 +39,11 @@ export function withReplicas(spec: ServiceSpec, replicas: number): ServiceSpec {
 
 /** A canary's stable version has a count of its own, which changes by as much. */
 export function scaledTo(service: Service, replicas: number): Service {
-  const { spec, previousSpec } = service;
+  const { spec } = service;
   const scaled = { ...service, spec: spec && withReplicas(spec, replicas) };
-  if (!previousSpec || !hasStableVersion(service)) return scaled;
-  const stable = (replicasOf(previousSpec) ?? 0) + replicas - (replicasOf(spec) ?? 0);
-  return { ...scaled, previousSpec: withReplicas(previousSpec, Math.max(1, stable)) };
+  if (!hasStableVersion(service)) return scaled;
+  const stable = Math.max(1, stableReplicas(service) + replicas - (replicasOf(spec) ?? 0));
+  return mapFormerSpecs(scaled, (former) => withReplicas(former, stable));
 }
 
 /** An autoscaled `spec` with the count of `current`, or its own for a new service, within min and max. */
@@ -58,7 +60,7 @@ export function awake(spec: ServiceSpec): ServiceSpec {
 
 /** The spec that a rollback to `previous` stores. The count in `previous` was for an earlier load. */
 export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSpec {
-  const spec = withRollbackCount(service, previous);
+  const spec = withCurrentCredentials(withRollbackCount(service, previous), service.spec);
   // `previous` may have inherited a count that only many writers allowed.
   const ended = endedManyWriters(service.spec?.task, spec.task).map(({ source }) => source);
   const isSplit = oneWriterVolumes({ ...service, spec }).some(
@@ -68,7 +70,8 @@ export function rollbackSpec(service: Service, previous: ServiceSpec): ServiceSp
 }
 
 function withRollbackCount(service: Service, previous: ServiceSpec): ServiceSpec {
-  if (hasStableVersion(service)) return awake(withKeptCount(previous, service.previousSpec));
+  if (hasStableVersion(service))
+    return awake(withKeptCount(previous, stableVersionOf(service).spec));
   if (previous.autoscale) return awake(withKeptCount(previous, service.spec));
   if (!service.spec?.autoscale || pinnedDataProblem({ ...service, spec: previous }))
     return previous;

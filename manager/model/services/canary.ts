@@ -1,4 +1,4 @@
-// During a canary, `spec` is the new version and `previousSpec` the stable one.
+// During a canary, `spec` is the new version and the accepted release the stable one.
 
 import { isRouted } from '../../../common/edge/routed-ports.ts';
 import {
@@ -8,56 +8,50 @@ import {
   type TrafficSplit,
 } from '../../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import {
+  Candidate_Phase as CandidatePhase,
+  Rollout_Kind as RolloutKind,
+} from '../../../proto/gen/swarm/releases.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../proto/gen/swarm/types.ts';
+import { isUpdating, rolloutOf } from '../releases/facts.ts';
+import { recordOf, releasesOf, viewWith } from '../releases/record.ts';
 import { replicasOf } from '../specs/modes.ts';
 
 /** The canary that has not ended yet. */
-export function activeCanary({ canaryStatus }: Service): CanaryStatus | undefined {
-  return canaryStatus && canaryStatus.phase <= Phase.AWAITING_PROMOTION ? canaryStatus : undefined;
+export function activeCanary(service: Service): CanaryStatus | undefined {
+  const { candidate, rollout } = recordOf(service);
+  return candidate?.phase === CandidatePhase.CANARY ? rollout?.canary : undefined;
 }
 
 /** The failed or cancelled canary that ended with the latest rollback, or paused the update. */
 export function rejectedCanary(service: Service): CanaryStatus | undefined {
-  const { canaryStatus, updateStatus } = service;
-  const phase = canaryStatus?.phase;
-  if ((phase !== Phase.FAILED && phase !== Phase.CANCELLED) || !updateStatus) return undefined;
-  const isCause =
-    updateStatus.state >= UpdateState.ROLLBACK_STARTED &&
-    canaryStatus?.endedAt?.getTime() === updateStatus.startedAt?.getTime();
-  return isCause || hasStableVersion(service) ? canaryStatus : undefined;
+  const { canary, kind } = rolloutOf(service) ?? {};
+  const isCancelled = canary?.phase === Phase.CANCELLED && kind === RolloutKind.ROLLBACK;
+  return isCancelled ? canary : failedCanary(service);
 }
 
 export function failedCanary(service: Service): CanaryStatus | undefined {
-  return service.canaryStatus?.phase === Phase.FAILED ? rejectedCanary(service) : undefined;
+  const canary = rolloutOf(service)?.canary;
+  return canary?.phase === Phase.FAILED ? canary : undefined;
 }
 
 /** The promoted canary whose rolling update is under way. */
-export function promotedCanary({ canaryStatus, updateStatus }: Service): CanaryStatus | undefined {
-  const isCurrent =
-    canaryStatus?.phase === Phase.PROMOTED &&
-    updateStatus?.state === UpdateState.UPDATING &&
-    canaryStatus.startedAt?.getTime() === updateStatus.startedAt?.getTime();
-  return isCurrent ? canaryStatus : undefined;
+export function promotedCanary(service: Service): CanaryStatus | undefined {
+  const canary = rolloutOf(service)?.canary;
+  return canary?.phase === Phase.PROMOTED && isUpdating(service) ? canary : undefined;
 }
 
-/** Unmarked tasks get `previousSpec`: a canary is active, or has failed and could not roll back. */
+/** Unmarked tasks get the accepted release: a canary is active, or has failed and could not roll back. */
 export function hasStableVersion(service: Service): boolean {
   return service.stableEndpoint !== undefined;
 }
 
 /** The service as its unmarked tasks see it. Without a canary, that is the service itself. */
 export function stableVersionOf(service: Service): Service {
-  const { previousSpec, previousSpecVersion, stableEndpoint } = service;
-  if (!stableEndpoint || !previousSpec) return service;
-  return {
-    ...service,
-    spec: previousSpec,
-    specVersion: previousSpecVersion,
-    endpoint: stableEndpoint,
-    stableEndpoint: undefined,
-    updateStatus: undefined,
-  };
+  const { stableEndpoint: endpoint } = service;
+  if (!endpoint) return service;
+  const { spec, version: specVersion } = releasesOf(service).accepted;
+  return viewWith({ ...service, spec, specVersion, endpoint, stableEndpoint: undefined }, {});
 }
 
 /** The service with the spec that a successor of `task` would get. */
@@ -66,11 +60,8 @@ export function versionOf(service: Service, task: Pick<Task, 'canary'>): Service
 }
 
 /** Both versions serve routes. Otherwise the share follows from the number of tasks. */
-export function splitsRequests({
-  spec,
-  previousSpec,
-}: Pick<Service, 'spec' | 'previousSpec'>): boolean {
-  return isRouted(spec?.endpoint) && isRouted(previousSpec?.endpoint);
+export function splitsRequests(service: Service): boolean {
+  return isRouted(service.spec?.endpoint) && isRouted(releasesOf(service).accepted.spec?.endpoint);
 }
 
 export function trafficSplitOf(service: Service): TrafficSplit | undefined {
@@ -108,15 +99,16 @@ function tasksFor(
   policy: CanaryPolicy | undefined,
   step: number,
   spec: ServiceSpec | undefined,
-  previousSpec: ServiceSpec | undefined,
+  stable: ServiceSpec | undefined,
 ): number {
   const replicas = replicasOf(spec) ?? 0;
   // Blue/green: promotion moves all traffic at once.
   if (policy?.steps.at(-1) === 0) return replicas;
   const share = policy?.steps.at(step) ?? 0;
-  const wanted = splitsRequests({ spec, previousSpec })
-    ? Math.ceil((replicas * share) / 100)
-    : Math.round(((replicasOf(previousSpec) ?? 0) * share) / Math.max(1, 100 - share));
+  const wanted =
+    isRouted(spec?.endpoint) && isRouted(stable?.endpoint)
+      ? Math.ceil((replicas * share) / 100)
+      : Math.round(((replicasOf(stable) ?? 0) * share) / Math.max(1, 100 - share));
   return Math.min(replicas, Math.max(1, wanted));
 }
 

@@ -3,20 +3,32 @@ import { incremented } from '../../../common/formats/json/large-integer.ts';
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { Placement, type ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import { ResourceRequirements } from '../../../proto/gen/swarm/types.ts';
+import type { ReadTx } from '../../store/types.ts';
 import { isSameButForAllowLists } from '../networks/allow-lists.ts';
 import { satisfies } from '../nodes/satisfies.ts';
 import { mapTaskContainers } from '../specs/sidecars.ts';
+import { taskTime, updateTime } from '../tasks/logical-time.ts';
 import { withoutMountPolicies } from '../volumes/copies/declared-policies.ts';
 
 /** True when the task is not what the service asks for now, so that an update must replace it. */
 export function isDirty(service: Service, task: Task, node: Node | undefined): boolean {
-  if (sameVersion(service, task)) return false;
   const wanted = service.spec?.task;
   const endpoint = task.endpoint?.spec;
   if (endpoint && !isSameButForAllowLists(service.spec?.endpoint, endpoint)) return true;
+  // Only now: a version may have run, or been restored, without a port that it had lost.
+  if (sameVersion(service, task)) return false;
   if (!wanted || !task.spec) return true;
   if (isComparablySame(wanted, task.spec)) return false;
   return !differsInMetConstraints(wanted, task.spec, node);
+}
+
+export function isOld(tx: ReadTx, service: Service, task: Task): boolean {
+  return isDirty(service, task, tx.get('node', task.nodeId));
+}
+
+/** By its time too: an earlier update may have wanted the same. */
+export function isOfThisUpdate(service: Service, task: Task): boolean {
+  return taskTime(task) >= updateTime(service) && !isDirty(service, task, undefined);
 }
 
 /** Whether tasks of the two specs differ, wherever they run. */

@@ -1,8 +1,9 @@
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import { Rollout_State as RolloutState } from '../../../proto/gen/swarm/releases.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { rolloutOf } from '../releases/facts.ts';
 import { isGlobal } from '../specs/modes.ts';
 import { isRunnable, occupies } from '../tasks/tasks.ts';
-import { isUpdatePaused, isUpdating } from './update-config.ts';
 
 /** A task that a drain or a rebalance is moving, and its replacement. */
 export interface Move {
@@ -35,7 +36,7 @@ export function siblingsOf(tx: ReadTx, { id, serviceId, slot, nodeId }: Task): T
 export function maySharePlace(tx: ReadTx, task: Task): boolean {
   if (task.prepared) return true;
   const service = tx.get('service', task.serviceId);
-  if (!service?.updateStatus || service.specVersion?.index === task.specVersion?.index)
+  if (!service || !rolloutOf(service) || service.specVersion?.index === task.specVersion?.index)
     return false;
   return siblingsOf(tx, task).some((other) => other.prepared && isRunnable(other));
 }
@@ -49,5 +50,6 @@ export function placeSharedWith(tx: ReadTx, task: Task): Task | undefined {
 export function awaitsUpdate(service: Service, task: Task, slot: () => readonly Task[]): boolean {
   const isCurrent = ({ specVersion }: Task) => specVersion?.index === service.specVersion?.index;
   if (isCurrent(task)) return false;
-  return isUpdating(service) || isUpdatePaused(service) || slot().some(isCurrent);
+  const { state = RolloutState.DONE, keptTasks } = rolloutOf(service) ?? {};
+  return state !== RolloutState.DONE || Boolean(keptTasks) || slot().some(isCurrent);
 }

@@ -1,7 +1,12 @@
 // Reads and edits a spec together with its sidecars.
+
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { sidecarServiceName } from '../../../common/workloads/options/sidecars.ts';
-import { sidecarsIn, sidecarTaskSpec } from '../../../common/workloads/tasks/containers.ts';
+import {
+  containersIn,
+  sidecarsIn,
+  sidecarTaskSpec,
+} from '../../../common/workloads/tasks/containers.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type {
   ContainerSpec,
@@ -82,6 +87,19 @@ export function withKeptCredentials(
     const isSameRegistry = registryOf(image) === registryOf(before?.image ?? '');
     return { pullOptions: pullOptions ?? (isSameRegistry ? before?.pullOptions : undefined) };
   });
+}
+
+/** For a spec that is restored: its own login may have expired, so one of `current` for the same registry wins. */
+export function withCurrentCredentials(
+  spec: ServiceSpec,
+  current: ServiceSpec | undefined,
+): ServiceSpec {
+  return mapContainers(spec, ({ image, pullOptions }, name) => ({
+    pullOptions:
+      [containerNamed(current, name), ...containersIn(current?.task)].find(
+        (one) => one?.pullOptions?.registryAuth && registryOf(one.image) === registryOf(image),
+      )?.pullOptions ?? pullOptions,
+  }));
 }
 
 /** The sum over all containers. Only the main one reserves generic resources. */

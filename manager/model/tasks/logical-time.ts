@@ -1,4 +1,5 @@
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import { rolloutOf } from '../releases/facts.ts';
 
 /**
  * The order in which the tasks and updates of one service came. The wall clock cannot tell it: it is set
@@ -17,6 +18,6 @@ export function taskTime({ logicalTime, meta }: Task): number {
 }
 
 /** The logical time at which its last update or rollback began; 0 without one. */
-export function updateTime({ updateStatus }: Service): number {
-  return updateStatus?.logicalTime ?? updateStatus?.startedAt?.getTime() ?? 0;
+export function updateTime(service: Service): number {
+  return rolloutOf(service)?.logicalTime ?? 0;
 }

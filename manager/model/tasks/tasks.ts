@@ -1,7 +1,7 @@
 import { longestTaskStopMs } from '../../../common/workloads/tasks/containers.ts';
-import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { taskTime, updateTime } from './logical-time.ts';
+import { taskTime } from './logical-time.ts';
 
 /** An old task that does not stop holds up its successor this long, and not longer. */
 const OLD_TASK_TIMEOUT_MS = 60_000;
@@ -24,13 +24,6 @@ export function isRunning(task: Task): boolean {
 /** The scheduler found no node for it, or the allocator no address. */
 export function isUnplaced(task: Task): boolean {
   return isRunnable(task) && stateOf(task) < TaskState.ASSIGNED && Boolean(task.status?.err);
-}
-
-/** By version, not by content: an earlier update may have wanted the same. */
-export function isOfThisUpdate(service: Service, task: Task): boolean {
-  return (
-    task.specVersion?.index === service.specVersion?.index && taskTime(task) >= updateTime(service)
-  );
 }
 
 /** Its observed state will not change any more. */

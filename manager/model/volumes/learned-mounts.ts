@@ -5,12 +5,14 @@ import { isBindName, slotVolumeName } from '../../../common/data/volume-stamp.ts
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
 import { sidecarsIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   MountDefault_Rule as Rule,
   type SidecarTarget,
   VolumeDefaults,
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { knownSpecs } from '../releases/facts.ts';
 import { qualifiedName } from '../specs/sidecars.ts';
 import { dataMounts, dataName, firstTask, ruleOf } from './local-volumes.ts';
 
@@ -31,8 +33,9 @@ export function slotTargetsOf(tx: ReadTx, service: string): string[] {
 }
 
 /** Includes the sidecars of the previous spec, whose tasks may still run or return in a rollback. */
-export function sidecarTargetsOf(tx: ReadTx, { spec, previousSpec }: Service): SidecarTarget[] {
-  const names = [spec?.task, previousSpec?.task].flatMap(sidecarsIn).map(({ name }) => name);
+export function sidecarTargetsOf(tx: ReadTx, specs: readonly ServiceSpec[]): SidecarTarget[] {
+  const [spec] = specs;
+  const names = specs.flatMap(({ task }) => sidecarsIn(task)).map(({ name }) => name);
   return [...new Set(names)].flatMap((sidecar) =>
     slotTargetsOf(tx, qualifiedName(spec, sidecar)).map((target) => ({ sidecar, target })),
   );
@@ -44,7 +47,7 @@ function learnSidecarTarget(tx: WriteTx, { stamp, volume, isReleased }: VolumeCl
   for (const user of users.filter((one) => slotVolumeName(one, target) !== volume)) {
     const [service] = tx.find('service', { name: user.service });
     if (!service || matchesSlot(tx, service, user.slot, volume)) continue;
-    const sidecarTargets = sidecarTargetsOf(tx, service);
+    const sidecarTargets = sidecarTargetsOf(tx, knownSpecs(service));
     if (!isDeepStrictEqual(sidecarTargets, service.volumeDefaults?.sidecarTargets ?? []))
       updateDefaults(tx, service, { sidecarTargets });
   }

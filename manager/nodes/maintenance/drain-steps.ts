@@ -4,6 +4,7 @@ import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { isDraining } from '../../model/nodes/nodes.ts';
+import { isUpdatePaused, isUpdating } from '../../model/releases/facts.ts';
 import { stableVersionOf, versionOf } from '../../model/services/canary.ts';
 import { isDirty } from '../../model/services/dirty.ts';
 import {
@@ -13,7 +14,7 @@ import {
   staysForVolumes,
 } from '../../model/services/mobility.ts';
 import { moveIn } from '../../model/services/slots.ts';
-import { budgetLeft, isUpdatePaused, isUpdating } from '../../model/services/update-config.ts';
+import { budgetLeft } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import {
   byAge,

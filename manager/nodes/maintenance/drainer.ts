@@ -10,8 +10,9 @@ import {
 } from '../../controller/controller.ts';
 import { beginMove } from '../../data/operations/sources/move/operations.ts';
 import { isDraining } from '../../model/nodes/nodes.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import { stableVersionOf } from '../../model/services/canary.ts';
-import { budgetLeft, isUpdating, monitorMs } from '../../model/services/update-config.ts';
+import { budgetLeft, monitorMs } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { isRunnable, isRunning, isUnplaced, stateSince } from '../../model/tasks/tasks.ts';
 import { isActive } from '../../model/volumes/moves.ts';

@@ -1,5 +1,6 @@
 // Which services and tasks of a stack write to which data. Policies play no part: two writers damage a
 // remote volume as much as a local one.
+
 import { groupBy } from '../../../common/base/group-by.ts';
 import { bindName } from '../../../common/data/volume-stamp.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
@@ -7,8 +8,8 @@ import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import { jobOutcome } from '../../model/services/jobs.ts';
-import { isUpdating } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { qualifiedNames } from '../../model/specs/sidecars.ts';
 import { mountsIn, nameOf } from '../../model/specs/specs.ts';

@@ -12,10 +12,9 @@ import {
 import { preStartName, preStartRun } from '../../admission/stack/pre-start.ts';
 import { byId, byName, isSameSpec, mergedSpec } from '../../admission/stack/specs.ts';
 import { healthOf } from '../../model/health/convergence.ts';
+import { isRejected, isUpdatePaused, openCandidate } from '../../model/releases/facts.ts';
 import { isSameMessage } from '../../model/same-message.ts';
-import { activeCanary } from '../../model/services/canary.ts';
 import { isDirty, withForcedUpdate } from '../../model/services/dirty.ts';
-import { isUpdatePaused } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
@@ -208,7 +207,9 @@ function planUpdate(
     return { action: Action.RESTART, change: change('update', withForcedUpdate(merged), true) };
   }
   // The deploy adopts a canary of the same spec, so that it fails if the canary does.
-  const resumes = (isUpdatePaused(current) || activeCanary(current)) && state !== 'ready';
+  const resumes =
+    isRejected(current) ||
+    ((isUpdatePaused(current) || openCandidate(current)) && state !== 'ready');
   if (isSameSpec(before, merged) && !resumes) return { action: Action.NONE };
   return { action: Action.WRITE, change: change('update', merged, isReplacing) };
 }

@@ -4,7 +4,7 @@ import type { NetworkSpec, ServiceSpec } from '../../../proto/gen/swarm/specs.ts
 import type { StackContent, StackEntry, StackSpec } from '../../../proto/gen/swarm/stacks.ts';
 import { decodeCaller } from '../../admission/origin.ts';
 import { authorizeTarget } from '../../admission/policy/authorize.ts';
-import { judge, judgeRollback, type Subject } from '../../admission/policy/judge.ts';
+import { judge, judgeRollback, mayRestore, type Subject } from '../../admission/policy/judge.ts';
 import { refuseViolations } from '../../admission/policy/refusals.ts';
 import { type Scope, scopeOf } from '../../admission/policy/scope.ts';
 import { findByName } from '../../admission/stack/specs.ts';
@@ -73,14 +73,9 @@ export class RolloutPolicy {
     refuseViolations(caller, 'restore it', judgeRollback(scope, held && { ...to, spec: held }, to));
   }
 
-  /** Forgets a previous spec with revoked privileges, which a failure of this rollout could restore. */
-  withSafePreviousSpec(tx: ReadTx, service: Service): Service {
-    const { spec, specVersion, previousSpec } = service;
-    if (!spec || !previousSpec) return service;
-    const from: Subject = { kind: 'service', spec, stored: spec };
-    const fits =
-      judgeRollback(this.#scopeIn(tx), from, { ...from, spec: previousSpec }).length === 0;
-    return fits ? service : { ...service, previousSpec: spec, previousSpecVersion: specVersion };
+  /** The previous spec has revoked privileges, which a failure of this rollout could restore. */
+  hasRevokedPrevious(tx: ReadTx, { spec, previousSpec }: Service): boolean {
+    return !mayRestore(this.#scopeIn(tx), spec, previousSpec);
   }
 
   /** Lists the cluster's stacks once, since that reads every service. */

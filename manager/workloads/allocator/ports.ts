@@ -15,7 +15,10 @@ import { dynamicPorts, type PortChooser } from './dynamic-ports.ts';
 export function allocatePorts(tx: ReadTx, service: Service): PortConfig[] {
   const wanted = service.spec?.endpoint?.ports ?? [];
   refuseDuplicates(wanted);
-  for (const port of wanted) refuseTaken(tx, service, port);
+  for (const port of wanted) {
+    const conflict = portConflict(tx, service, port);
+    if (conflict) throw invalid(conflict);
+  }
   const own = new Set(wanted.filter(isExplicit).map(portKey));
   const choose = portChooser(tx, service, own);
   return wanted.map((port) => {
@@ -46,8 +49,8 @@ function refuseDuplicates(ports: readonly PortConfig[]): void {
  * A port in ingress mode is open on every node, so nobody else may have it in any mode, except on other
  * addresses. Two services may both want it in host mode: the scheduler keeps their tasks apart.
  */
-function refuseTaken(tx: ReadTx, service: Service, port: PortConfig): void {
-  if (!isExplicit(port)) return;
+export function portConflict(tx: ReadTx, service: Service, port: PortConfig): string | undefined {
+  if (!isExplicit(port)) return undefined;
   for (const { service: other, ports } of usersOf(tx, service.id, port)) {
     const ingress = ports.find(isIngressPort);
     if (!isIngressPort(port) && !ingress) continue;
@@ -55,10 +58,9 @@ function refuseTaken(tx: ReadTx, service: Service, port: PortConfig): void {
     const how = ingress ? 'an ingress port' : 'a host-published port';
     const places = bindTargetsOf(ingress ?? port);
     const where = places ? ` on ${places.join(' and ')}` : '';
-    throw invalid(
-      `port '${port.publishedPort}' is already in use by service '${name}' (${other.id}) as ${how}${where}`,
-    );
+    return `port '${port.publishedPort}' is already in use by service '${name}' (${other.id}) as ${how}${where}`;
   }
+  return undefined;
 }
 
 /** The other services that may want the port on an address where this one wants it, with those ports. */

@@ -7,6 +7,8 @@ import type {
   Task,
 } from '../../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig } from '../../../proto/gen/swarm/specs.ts';
+import type { PortConfig } from '../../../proto/gen/swarm/types.ts';
+import { isSameButForAllowLists, portIdentity } from '../../model/networks/allow-lists.ts';
 import { isOverlay, requireNetwork } from '../../model/networks/networks.ts';
 import { versionOf } from '../../model/services/canary.ts';
 import { isPreempted, lacksAddress } from '../../model/tasks/task-addresses.ts';
@@ -80,9 +82,28 @@ function serviceOf(tx: ReadTx, task: Task): Service | undefined {
   if (!task.serviceId) return undefined;
   const service = tx.get('service', task.serviceId);
   if (!service) throw new SwarmError('SWM_NOT_FOUND', `service ${task.serviceId} not found`);
-  if (isServiceAllocated(tx, service)) return versionOf(service, task);
+  if (isServiceAllocated(tx, service)) return withOwnEndpoint(versionOf(service, task), task);
   const name = service.spec?.annotations?.name;
   throw failedPrecondition(`service ${name} is waiting for its VIPs and published ports`);
+}
+
+/** A task of an old release listens where that did. It gets those of its ports that the service still publishes. */
+function withOwnEndpoint(service: Service, task: Task): Service {
+  const { endpoint } = service;
+  const own = task.endpoint?.spec;
+  if (!endpoint || !own || isSameButForAllowLists(own, endpoint.spec)) return service;
+  const keyOf = (port: PortConfig) => `${portIdentity(port)}/${port.publishMode}`;
+  const held = new Map(
+    endpoint.spec?.ports.map((port, index) => [keyOf(port), endpoint.ports[index]]),
+  );
+  const kept = own.ports.filter((port) => held.get(keyOf(port)));
+  const ports = kept.map((port) => ({
+    ...port,
+    ...held.get(keyOf(port)),
+    targetPort: port.targetPort,
+  }));
+  const spec = { ...own, mode: endpoint.spec?.mode ?? 0, ports: kept };
+  return { ...service, endpoint: { ...endpoint, spec, ports } };
 }
 
 /** By network, since one may be named by its id and by its name. */

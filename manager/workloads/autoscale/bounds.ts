@@ -1,9 +1,11 @@
 // What keeps the autoscaler from following the load, according to the store.
+
 import { plural } from '../../../common/base/text.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { totalsOverLimits } from '../../admission/service/limits.ts';
 import { pendingWrites } from '../../admission/stack/entry-writes.ts';
 import { owningStack } from '../../model/owners.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import {
   ephemeralDataProblem,
   pinnedDataProblem,
@@ -12,7 +14,6 @@ import {
 } from '../../model/services/autoscale.ts';
 import { hasStableVersion, peakCanaryReplicas } from '../../model/services/canary.ts';
 import { isDirty } from '../../model/services/dirty.ts';
-import { isUpdating } from '../../model/services/update-config.ts';
 import { replicasOf } from '../../model/specs/modes.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { findStack, isUnderWay } from '../../model/specs/stack-content.ts';

@@ -6,9 +6,10 @@ import { isSameMessage } from '../../model/same-message.ts';
 import { activeCanary, canaryReplicas } from '../../model/services/canary.ts';
 import { endedByItself, hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
+import { advanced, type ServiceEvent } from '../releases/apply.ts';
 import type { SampleComponents } from '../samples/sample-feed.ts';
 import { CanaryMonitor, type Decision } from './monitor.ts';
-import { failed, passed, withProgress } from './transitions.ts';
+import { failed, passed } from './transitions.ts';
 
 const TICK_MS = 1_000;
 const SUSPENDED = {
@@ -66,7 +67,7 @@ export class CanaryController implements Controller {
     attempt.wakeIn(TICK_MS);
     if (decision.kind === 'continue') return this.#advance(service, canary, decision.change);
     const transition = kind === 'pass' ? passed : failed;
-    await this.#commit(service, (tx, stored) => transition(tx, stored, comparison, clock.now()));
+    await this.#commit(service, transition(canary, comparison, clock.now()));
     const { share, reason } = comparison;
     logger.info({ serviceId: id, share, verdict: kind, reason }, 'judged a canary step');
   }
@@ -95,15 +96,15 @@ export class CanaryController implements Controller {
     const next = { ...canary, ...change };
     if (isSameMessage(CanaryStatus, canary, next)) return;
     if (next.phase !== canary.phase) next.stepStartedAt = new Date(this.#components.clock.now());
-    await this.#commit(service, (_, stored) => withProgress(stored, next));
+    await this.#commit(service, [{ kind: 'canary', status: next }]);
   }
 
   /** A request that changed the canary since the decision wins. */
-  #commit(base: Service, change: (tx: ReadTx, stored: Service) => Service): Promise<void> {
+  #commit(base: Service, events: readonly ServiceEvent[]): Promise<void> {
     return this.#components.store.update((tx) => {
       const stored = tx.get('service', base.id);
-      if (stored && isSameMessage(CanaryStatus, stored.canaryStatus, base.canaryStatus))
-        tx.update('service', change(tx, stored));
+      if (stored && isSameMessage(CanaryStatus, activeCanary(stored), activeCanary(base)))
+        tx.update('service', advanced(tx, stored, this.#components.clock.now(), ...events));
     });
   }
 }

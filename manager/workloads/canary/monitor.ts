@@ -15,9 +15,10 @@ import { PROGRESS_DEADLINE_MS } from '../../model/services/update-config.ts';
 import { isOwnFailure } from '../../model/tasks/reason.ts';
 import { endedByItself, stateSince } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { STARTING } from '../releases/canary.ts';
 import { Measurement, SILENCE_MS } from './measurement.ts';
 import { exitOf, isNodeReady, type Readiness, readinessOf } from './readiness.ts';
-import { AWAITING_PROMOTION, STARTING } from './transitions.ts';
+import { AWAITING_PROMOTION } from './transitions.ts';
 
 /** Longer than nodes take to register with a new leader, or to be marked down. */
 const NODE_TIMEOUT_MS = 30_000;

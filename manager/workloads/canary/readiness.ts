@@ -10,9 +10,8 @@ import {
 } from '../../../proto/gen/swarm/types.ts';
 import { listenStatusOf } from '../../model/listen-wait.ts';
 import { isDraining, isInvalid } from '../../model/nodes/nodes.ts';
-import { isUnproven } from '../../model/routes/response-check.ts';
+import { isUnproven, startWaitMs } from '../../model/routes/response-check.ts';
 import { canaryReplicas } from '../../model/services/canary.ts';
-import { startWaitMs } from '../../model/services/update-config.ts';
 import { reasonOf } from '../../model/tasks/reason.ts';
 import { isExhausted } from '../../model/tasks/restart-policy.ts';
 import {
@@ -69,9 +68,9 @@ export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Rea
       exhausted.flatMap((slot) => slot.slice(-1)).find(endedByItself) ??
       others.find((task) => endedByItself(task) && FINAL.includes(reasonOf(task))),
     delay: delayOf(waiting[0]),
-    startWaitMs: waiting[0] ? startWaitMs(waiting[0]) : 0,
+    startWaitMs: waiting[0] ? startWaitMs(service, waiting[0]) : 0,
     isUnproven: ready.some(isUnproven),
-    isProbing: ready.every(({ responseCheck }) => responseCheck?.phase === Phase.PROBING),
+    isProbing: ready.every((task) => isUnproven(task) && task.responseCheck?.phase !== Phase.TRIAL),
   };
 }
 

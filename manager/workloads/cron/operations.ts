@@ -5,7 +5,6 @@ import { CRON_LABELS, hasSchedule } from '../../../common/formats/cron/labels.ts
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { RunJobRequest, RunJobResponse } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { type UpdateStatus, UpdateStatus_UpdateState } from '../../../proto/gen/swarm/types.ts';
 import { admitFeatures } from '../../admission/feature-gate.ts';
 import { type ControlContext, requireObject, writeOnce } from '../../admission/write.ts';
 import { jobOutcome, nextIteration } from '../../model/services/jobs.ts';
@@ -13,6 +12,7 @@ import { startAdvice } from '../../model/serving.ts';
 import { expressionOf } from '../../model/specs/cron-day-rule.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { advanced } from '../releases/apply.ts';
 import {
   advance,
   cronSettingsOf,
@@ -52,7 +52,10 @@ export function withCronStatus(
   if (!hasSchedule(after.spec?.annotations?.labels) || !isJob(after)) return after;
   const current = before && advancedIfValid(tx, before, now);
   const jobStatus = current?.jobStatus ?? { jobIteration: { index: 0 } };
-  const job = { ...after, jobStatus, cronStatus: current?.cronStatus, updateStatus: applied(now) };
+  // A cron job has no tasks to roll out. Without a completed update, the docker CLI waits for a run.
+  const detail = ': the spec applies from the next run';
+  const applied = advanced(tx, after, now, { kind: 'begin' }, { kind: 'complete', detail });
+  const job = { ...applied, jobStatus, cronStatus: current?.cronStatus };
   const rewinds = before && isCursorAhead(job, now) && isRescheduled(before, after);
   return rewinds ? rewound(job, now) : withCursor(job, now);
 }
@@ -68,16 +71,6 @@ export function withDayRule(tx: WriteTx, before: Service | undefined, job: Servi
   cronSettingsOf(after)?.schedule.requireInstants();
   admitFeatures(tx, 'service', { before: job, after });
   return after;
-}
-
-/** A cron job has no tasks to roll out. Without this status, the docker CLI waits for a run. */
-function applied(now: number): UpdateStatus {
-  return {
-    state: UpdateStatus_UpdateState.COMPLETED,
-    message: 'the spec applies from the next run',
-    startedAt: new Date(now),
-    completedAt: new Date(now),
-  };
 }
 
 /** A deliberate update rewinds at once; the controller first waits, in case the current clock is wrong. */

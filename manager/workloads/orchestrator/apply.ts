@@ -1,12 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
-import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
-import { automaticRollbackSpec } from '../../admission/service/route-rollback.ts';
-import { automaticRollbackRefusal } from '../../admission/service/stack-limits.ts';
-import { withRouteClaims } from '../../model/routes/claims.ts';
-import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
 import { changedStatus } from '../../model/task-status.ts';
 import type { WriteTx } from '../../store/types.ts';
+import { advanced, isSameRollout } from '../releases/apply.ts';
 import type { Action } from './plan.ts';
 
 /** Carries out one action of a plan, unless what it was decided upon is not so any more. */
@@ -56,20 +51,8 @@ function changeTask(tx: WriteTx, action: Extract<Action, { taskId: string }>): v
   }
 }
 
-function changeService(tx: WriteTx, action: Action & { kind: 'service' }): void {
-  const service = tx.get('service', action.base.id);
-  if (!service || !isDeepStrictEqual(decidedOn(service), decidedOn(action.base))) return;
-  const { spec, updateStatus } = action.change;
-  // A request may have taken the rollback's headroom or port since the plan.
-  if (spec && automaticRollbackRefusal(tx, service, spec)) return;
-  const changed = { ...service, ...action.change };
-  // The autoscaler may have changed the count since the plan.
-  const restored =
-    spec &&
-    withCurrentScaleStatus({ ...changed, spec: automaticRollbackSpec(tx, service, spec) }, service);
-  tx.update('service', restored ? withRouteClaims(tx, restored, updateStatus?.startedAt) : changed);
-}
-
-function decidedOn({ specVersion, updateStatus }: Service) {
-  return { specVersion, updateStatus };
+function changeService(tx: WriteTx, { base, event, at }: Action & { kind: 'service' }): void {
+  const service = tx.get('service', base.id);
+  if (service && isSameRollout(service, base))
+    tx.update('service', advanced(tx, service, at, event));
 }

@@ -2,14 +2,13 @@ import type { Steps } from '../../../common/async/time-slices.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { isActive, isDraining, isInvalid } from '../../model/nodes/nodes.ts';
+import { isUpdatePaused, isUpdating } from '../../model/releases/facts.ts';
 import { isDirty } from '../../model/services/dirty.ts';
 import { canStartFirst, staysForVolumes } from '../../model/services/mobility.ts';
 import { type Move, moveIn } from '../../model/services/slots.ts';
 import {
   budgetLeft,
   delayMs,
-  isUpdatePaused,
-  isUpdating,
   monitorMs,
   PROGRESS_DEADLINE_MS,
 } from '../../model/services/update-config.ts';

@@ -7,10 +7,14 @@ import { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { listenWaitFor } from '../../model/listen-wait.ts';
+import type { Moment } from '../../model/releases/advance.ts';
+import { isRejected } from '../../model/releases/facts.ts';
 import { slotKey } from '../../model/services/slots.ts';
 import { nextLogicalTime } from '../../model/tasks/logical-time.ts';
 import { byAge, isRunnable, stateSince } from '../../model/tasks/tasks.ts';
 import type { Store } from '../../store/types.ts';
+import { advanced, type ServiceEvent } from '../releases/apply.ts';
+import { fallbackOf, type Template } from '../releases/fallback.ts';
 import { responseCheckFor } from './response-check.ts';
 
 /** What one service looks like, as its reconciliation sees it. */
@@ -57,8 +61,13 @@ export type Action =
       readonly message: string;
     }
   | { readonly kind: 'remove'; readonly taskId: string }
-  /** Applies only while the service has the spec and the update status of `base`. */
-  | { readonly kind: 'service'; readonly base: Service; readonly change: Partial<Service> };
+  /** Applies only while the service has the spec and the rollout of `base`. */
+  | {
+      readonly kind: 'service';
+      readonly base: Service;
+      readonly event: ServiceEvent;
+      readonly at: Moment;
+    };
 
 const QUOTA_RETRY_MS = 30_000;
 
@@ -74,8 +83,8 @@ export interface Placement {
   readonly replaces?: string;
   /** It is prepared while the slot's task keeps running. */
   readonly prepared?: boolean | undefined;
-  /** The task whose spec it gets, instead of the service's. */
-  readonly like?: Task;
+  /** The version that it gets, instead of the service's. */
+  readonly like?: Template | undefined;
 }
 
 /**
@@ -96,12 +105,22 @@ export class Plan {
   readonly monotonicTimes = new Map<number, number>();
   readonly #earlier: MonotonicTimes;
   #endpoint: Endpoint | undefined;
+  #fallback: { readonly of: Service; readonly template: Template | undefined } | undefined;
 
   constructor(view: ServiceView, earlier: MonotonicTimes = new Map()) {
     this.#earlier = earlier;
     this.logicalTime = nextLogicalTime(view.service, view.allTasks ?? view.tasks, view.wallTime);
     this.view = view;
     this.service = view.service;
+  }
+
+  /** What new tasks run in place of a rejected release. */
+  get fallback(): Template | undefined {
+    const { service } = this;
+    if (!isRejected(service)) return undefined;
+    if (this.#fallback?.of !== service)
+      this.#fallback = { of: service, template: this.view.read((tx) => fallbackOf(tx, service)) };
+    return this.#fallback.template;
   }
 
   /** Fills `slots`. Comes before any decision. */
@@ -126,22 +145,26 @@ export class Plan {
 
   create(place: Placement, desiredState: TaskState): Task {
     const { view, service } = this;
+    const slot = this.slots.get(slotKey(service, place)) ?? [];
+    const like = place.like ?? (place.replaces ? undefined : this.fallback);
+    const stopsFirst = place.replaces ? desiredState === TaskState.READY : Boolean(place.prepared);
     const task = newTask(service, view.cluster, {
       ...place,
+      like,
       id: newId(view.random),
       desiredState,
       now: new Date(view.wallTime),
       logicalTime: this.logicalTime,
-      endpoint: this.#newEndpoint(),
+      endpoint: this.#newEndpoint(like ? like.endpoint?.spec : service.spec?.endpoint),
       canary: view.mark,
-      listenWait: place.like
+      listenWait: like
         ? undefined
         : listenWaitFor(service, {
-            slot: this.slots.get(slotKey(service, place)) ?? [],
+            slot,
             tasks: view.allTasks ?? view.tasks,
             isMove: place.replaces !== undefined,
           }),
-      responseCheck: place.like ? undefined : responseCheckFor(service, view, !!place.prepared),
+      responseCheck: like ? undefined : responseCheckFor(service, view, slot, stopsFirst),
     });
     this.actions.push({ kind: 'create', task });
     this.#slot(task).push(task);
@@ -179,9 +202,10 @@ export class Plan {
     this.actions.push({ kind: 'wait', taskId: task.id, service, message });
   }
 
-  changeService(change: Partial<Service>): void {
-    this.actions.push({ kind: 'service', base: this.service, change });
-    this.service = { ...this.service, ...change };
+  advance(event: ServiceEvent): void {
+    const at = { now: new Date(this.view.wallTime), logicalTime: this.logicalTime };
+    this.actions.push({ kind: 'service', base: this.service, event, at });
+    this.service = this.view.read((tx) => advanced(tx, this.service, at, event));
   }
 
   wake(at: number): void {
@@ -227,8 +251,7 @@ export class Plan {
   }
 
   /** One for all new tasks, so that the store encodes its ports once. */
-  #newEndpoint(): Endpoint {
-    const spec = this.service.spec?.endpoint;
+  #newEndpoint(spec: Endpoint['spec']): Endpoint {
     if (!this.#endpoint || this.#endpoint.spec !== spec) {
       this.#endpoint = { spec, ports: [], virtualIps: [] };
     }

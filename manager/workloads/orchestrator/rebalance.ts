@@ -4,10 +4,10 @@ import type { RebalanceMove, SkippedService } from '../../../proto/gen/swarm/con
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { GenericResource } from '../../../proto/gen/swarm/types.ts';
 import { isActive } from '../../model/nodes/nodes.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import { isDirty } from '../../model/services/dirty.ts';
 import { asReplacement, canStartFirst, hasLocalData } from '../../model/services/mobility.ts';
 import { moveIn } from '../../model/services/slots.ts';
-import { isUpdating } from '../../model/services/update-config.ts';
 import { isRunnable, isRunning, occupies } from '../../model/tasks/tasks.ts';
 import { filterContext } from '../scheduler/context.ts';
 import type { FilterContext } from '../scheduler/filters/filter.ts';

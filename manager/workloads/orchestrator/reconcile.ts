@@ -15,6 +15,7 @@ import { type StartTimes, startTasks } from './start-times.ts';
 import { awaitsHandover, splitSides } from './updates/canary.ts';
 import { advancePreparedTasks } from './updates/prepared-tasks.ts';
 import { retireReplaced, UpdateMemory, updateTasks } from './updates/update.ts';
+import { noteReplacement } from './updates/verdicts.ts';
 
 /** What the orchestrator remembers of one service. */
 export class ServiceMemory {
@@ -54,6 +55,8 @@ function* reconcileTasks(view: ServiceView, memory: ServiceMemory): Steps<Plan> 
     yield* stopTasks(plan);
     return plan;
   }
+  // First, since it decides what restarts run.
+  noteReplacement(plan);
   yield* holdTasks(plan, memory.starts);
   if (view.service.cronStatus) {
     yield* reconcileRuns(plan, memory.starts);

@@ -1,21 +1,24 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_UpdateOrder as Order,
   TaskReason,
   TaskState,
 } from '../../../proto/gen/swarm/types.ts';
 import { isDown, isInvalid } from '../../model/nodes/nodes.ts';
+import { isUpdatePaused, isUpdating } from '../../model/releases/facts.ts';
 import { isUnproven } from '../../model/routes/response-check.ts';
 import { isDirty } from '../../model/services/dirty.ts';
 import { awaitsUpdate, slotKey } from '../../model/services/slots.ts';
-import { isUpdatePaused, isUpdating, monitorMs } from '../../model/services/update-config.ts';
+import { monitorMs } from '../../model/services/update-config.ts';
 import { defaultOrderOf } from '../../model/services/update-order.ts';
 import { isGlobal, isJob, targetStateOf } from '../../model/specs/modes.ts';
 import { reasonOf } from '../../model/tasks/reason.ts';
 import { mayRestart, restartOf } from '../../model/tasks/restart-policy.ts';
 import { hasEnded, isRunnable, isRunning, stateOf } from '../../model/tasks/tasks.ts';
-import { dataMounts, mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
+import { mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
+import { keepsDataOf } from '../releases/fallback.ts';
 import { hasDependencies } from './dependency-wait.ts';
 import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
@@ -145,10 +148,7 @@ export function restartPlacement(plan: Plan, task: Task): Placement {
  */
 function withKeptSpec(plan: Plan, task: Task, place: Placement): Placement {
   if (!keepsSpec(plan, task)) return place;
-  const sources = new Set(dataMounts(plan.service.spec?.task).map(({ source }) => source));
-  if (dataMounts(task.spec).every(({ source }) => sources.has(source)))
-    return { ...place, like: task };
-  // The service may have no volume policy left that would lead the restart to this data.
+  if (keepsDataOf(plan.service, task.spec)) return { ...place, like: task };
   return isInvalid(plan.nodeOf(task)) ? place : { ...place, nodeId: task.nodeId, like: task };
 }
 
@@ -162,22 +162,25 @@ function keepsSpec(plan: Plan, task: Task): boolean {
   if (view.removedReferences({ ...service.spec, task: task.spec }).length > 0) return false;
   const isAlone = plan.runnable(key).every(({ id }) => id === task.id);
   const mayAdvance = isUpdating(service) || stateOf(task) === TaskState.REJECTED;
-  return !(isAlone && mayAdvance && isSpecProven(plan));
+  return !(isAlone && mayAdvance && passedAt(plan) + monitorMs(service) <= view.now);
 }
 
 /** A lost node restarts many tasks in one plan. */
-const proven = new WeakMap<Plan, boolean>();
+const provenTimes = new WeakMap<Plan, number>();
 
-/** A task with the service's spec has outlived the monitor period. */
-function isSpecProven(plan: Plan): boolean {
-  const { service, view } = plan;
-  const proves = (task: Task) =>
-    task.specVersion?.index === service.specVersion?.index &&
-    isRunnable(task) &&
-    isRunning(task) &&
-    !isUnproven(task) &&
-    plan.stateSince(task) + monitorMs(service) <= view.now;
-  const isProven = proven.get(plan) ?? view.tasks.some(proves);
-  proven.set(plan, isProven);
-  return isProven;
+/** When the first task with the service's spec passed; Infinity if none has. */
+export function passedAt(plan: Plan): number {
+  const timeOf = (task: Task) => {
+    const isDone =
+      stateOf(task) === TaskState.COMPLETE &&
+      restartOf(task.spec?.restart).condition !== Condition.ANY;
+    const runs = isRunnable(task) && isRunning(task) && !isUnproven(task);
+    if (!(runs || isDone) || isDirty(plan.service, task, plan.nodeOf(task))) return Infinity;
+    return runs ? plan.stateSince(task) : -Infinity;
+  };
+  const time =
+    provenTimes.get(plan) ??
+    plan.view.tasks.reduce((first, task) => Math.min(first, timeOf(task)), Infinity);
+  provenTimes.set(plan, time);
+  return time;
 }

@@ -2,8 +2,8 @@ import type { Steps } from '../../../common/async/time-slices.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import { moveIn, slotKey } from '../../model/services/slots.ts';
-import { isUpdating } from '../../model/services/update-config.ts';
 import { hasHostPorts, targetStateOf } from '../../model/specs/modes.ts';
 import { restartOf } from '../../model/tasks/restart-policy.ts';
 import {

@@ -1,12 +1,13 @@
 import { Semaphore } from '../../../common/async/semaphore.ts';
-import { levelOf } from '../../../common/cluster/feature-level.ts';
-import { routeName } from '../../../common/edge/routes/route.ts';
+import { isRouted } from '../../../common/edge/routed-ports.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { Service } from '../../../proto/gen/swarm/objects.ts';
+import { Candidate_Check as Check } from '../../../proto/gen/swarm/releases.ts';
 import type { CheckedService } from '../../../proto/gen/swarm/samples.ts';
 import {
   ResponseCheck_Phase as Phase,
-  type ResponseCheck,
+  ResponseCheck,
   TaskReason,
   TaskState,
 } from '../../../proto/gen/swarm/types.ts';
@@ -17,29 +18,38 @@ import {
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
+import { isUpdating, openCandidate } from '../../model/releases/facts.ts';
 import { withRouteClaims } from '../../model/routes/claims.ts';
 import {
-  isUndecided,
-  RESPONSES_FEATURE_LEVEL,
+  awaitsProbe,
+  awaitsTargetCheck,
+  judgesResponses,
+  type ProbeLimits,
+  probeLimits,
   reportsResponses,
 } from '../../model/routes/response-check.ts';
-import { promotedCanary } from '../../model/services/canary.ts';
-import { PROGRESS_DEADLINE_MS } from '../../model/services/update-config.ts';
+import { isSameMessage } from '../../model/same-message.ts';
+import { versionOf } from '../../model/services/canary.ts';
+import { isOld } from '../../model/services/dirty.ts';
 import { reasonOf } from '../../model/tasks/reason.ts';
-import {
-  hasEnded,
-  isOfThisUpdate,
-  isRunnable,
-  isRunning,
-  stateOf,
-} from '../../model/tasks/tasks.ts';
-import { RESPONSE_TIMEOUT_MS } from '../../model/thresholds.ts';
+import { isRunning, stateOf } from '../../model/tasks/tasks.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
+import { advanced, isSameRollout, type ServiceEvent } from '../releases/apply.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
-import { canTellAnswers, lacksAnswers, withAnswers } from './accepted-answers.ts';
-import { type Answer, type Ask, probe, type SendProbe } from './probe.ts';
+import { targetComparisons, taskComparisons } from './comparisons.ts';
+import { type Ask, GRADES, probe, probeName, rankOf, type SendProbe } from './probe.ts';
 import { ProbeCheck } from './probe-check.ts';
-import { isOld, listeningTask, provenTask, targetComparisons, taskComparisons } from './targets.ts';
+import {
+  awaitsVerdict,
+  checkOf,
+  doubted,
+  hasServingTask,
+  inPlaceSubject,
+  isAskedInPlace,
+  learned,
+  needsTrial,
+  passed,
+} from './rules.ts';
 import { Baseline, sumOf, Trial } from './trial.ts';
 
 export interface ResponseCheckerComponents extends ControllerComponents {
@@ -50,17 +60,17 @@ export interface ResponseCheckerComponents extends ControllerComponents {
 
 const TICK_MS = 1_000;
 /** The tasks already run, so they need no time to start. */
-const TARGET_TIMEOUT_MS = 2_000;
+const TARGET_LIMITS: ProbeLimits = { closed: 2_000, starting: 8_000, wrong: 2_000 };
 /** An entry node's word that a service has traffic holds for a few of its reports. */
 const TRAFFIC_TTL_MS = 6_000;
 const PASSED = { phase: Phase.PASSED, failure: '' };
 
-type Change = Pick<ResponseCheck, 'phase' | 'failure' | 'isUnreachable'>;
+type Change = Partial<ResponseCheck>;
 
 /** What the leader has seen of one check. A new leader starts anew. Times are monotonic. */
 interface Memory {
   readonly probes: ProbeCheck;
-  startedAt?: number;
+  readonly startedAt: number;
   /** Whether the task was prepared when its predecessor was last asked. */
   wasPrepared?: boolean;
 }
@@ -73,7 +83,7 @@ class Traffic {
   readonly trials = new Map<string, { readonly trial: Trial; readonly startedAt: number }>();
 }
 
-/** Decides the response checks of new tasks, and of updates that give running tasks another target. */
+/** Decides the response checks of new tasks, and of candidates whose tasks already run. */
 export class ResponseChecker implements Controller {
   readonly name = 'response-checks';
   readonly #components: ResponseCheckerComponents;
@@ -91,24 +101,22 @@ export class ResponseChecker implements Controller {
     this.#memories.clear();
     this.#traffic.clear();
     const services = tx.find('service', { hasRoutes: true });
-    const tasks = [...tx.all('task')].filter(
-      (task) => awaitsVerdict(task) || canTellAnswers(tx, task),
-    );
-    return [...keysFor('service', services.filter(checksTargets)), ...keysFor('task', tasks)];
+    const tasks = [...tx.all('task')].filter(awaitsVerdict);
+    return [...keysFor('service', services.filter(isAskedInPlace)), ...keysFor('task', tasks)];
   }
 
   keysOf(change: StoreChange, tx: ReadTx): Key[] {
     const { id } = change.object;
     if (change.kind === 'task') {
       const task = change.object;
-      const isDue = awaitsVerdict(task) || this.#memories.has(id) || canTellAnswers(tx, task);
-      return isDue ? [{ kind: 'task', id }] : [];
+      if (awaitsVerdict(task) || this.#memories.has(id)) return [{ kind: 'task', id }];
+      const service = isRouted(task.endpoint?.spec) && tx.get('service', task.serviceId);
+      return service && isAskedInPlace(service) ? keysFor('service', [service]) : [];
     }
     if (change.kind !== 'service') return [];
-    const tasks = lacksAnswers(tx, change.object) ? tx.find('task', { serviceId: id }) : [];
-    const isKnown = this.#memories.delete(id) || this.#traffic.has(id);
-    const own = isKnown || checksTargets(change.object) ? [change.object] : [];
-    return [...keysFor('service', own), ...keysFor('task', tasks)];
+    if (change.type !== 'update' || !isSameRollout(change.object, change.old))
+      this.#memories.delete(id);
+    return this.#traffic.has(id) || isAskedInPlace(change.object) ? [{ kind: 'service', id }] : [];
   }
 
   watch(): () => void {
@@ -147,78 +155,95 @@ export class ResponseChecker implements Controller {
     const service = store.view((tx) => tx.get('service', id));
     if (!service || (!reportsResponses(service) && !this.#traffic.get(id)?.trials.size))
       this.#traffic.delete(id);
-    if (!service || !checksTargets(service)) return;
-    const isStarting = store.view((tx) => !listeningTask(tx, service));
-    const ageMs = this.#components.clock.now() - (service.updateStatus?.startedAt?.getTime() ?? 0);
-    if (isStarting && ageMs < PROGRESS_DEADLINE_MS) return attempt.wakeIn(TICK_MS);
-    const memory = this.#memoryOf(id);
-    const verdict = await memory.probes.attempt(
+    if (!service || !isAskedInPlace(service) || !store.view(judgesResponses)) return;
+    const task = store.view((tx) => inPlaceSubject(tx, service, this.#components.clock.now()));
+    if (awaitsProbe(service) && isUpdating(service)) attempt.wakeIn(TICK_MS);
+    if (!task) return;
+    const events = awaitsProbe(service)
+      ? await this.#checkInPlace(service, task, attempt)
+      : await this.#learn(service, task, attempt);
+    await this.#commit(service, events);
+  }
+
+  /** For a changed target, and for the retry of a release that runs already. No task is stopped for it. */
+  async #checkInPlace(service: Service, task: Task, attempt: Attempt): Promise<ServiceEvent[]> {
+    const { store, clock } = this.#components;
+    const { probes } = this.#memoryOf(service.id, service);
+    const isTarget = awaitsTargetCheck(service);
+    const { kind, failure } = await probes.attempt(
       this.#asker(attempt),
-      store.view((tx) => targetComparisons(tx, service)),
-      { elapsedMs: this.#elapsedMs(memory), timeoutMs: TARGET_TIMEOUT_MS },
+      isTarget
+        ? targetComparisons(service, task)
+        : store.view((tx) => taskComparisons(tx, service, task)),
+      isTarget ? TARGET_LIMITS : probeLimits(service),
+      clock.monotonic(),
     );
-    if (verdict.kind === 'pending') return attempt.wakeIn(TICK_MS);
-    const change =
-      'failure' in verdict ? { phase: Phase.FAILED, failure: verdict.failure } : PASSED;
-    await store.update((tx) => {
-      const stored = tx.get('service', id);
-      const status = stored?.updateStatus;
-      if (!status?.targetCheck || stored?.specVersion?.index !== service.specVersion?.index) return;
-      const targetCheck = { ...status.targetCheck, ...change };
-      const judged = { ...(stored as Service), updateStatus: { ...status, targetCheck } };
-      tx.update('service', withRouteClaims(tx, judged, status.startedAt));
-    });
+    if (kind === 'pending') return [doubted(failure, !isTarget)];
+    this.#memories.delete(service.id);
+    if (kind === 'passed')
+      return [
+        isTarget ? { kind: 'observe', facts: { holdsTargets: false } } : passed(service, probes),
+      ];
+    const text = `because the tasks do not serve the ${isTarget ? 'changed ' : ''}route: ${failure}`;
+    // A pause would only leave a target that is not in effect.
+    return [{ kind: 'fail', failure: { text, answer: failure }, mustRollBack: isTarget }];
+  }
+
+  async #learn(service: Service, task: Task, attempt: Attempt): Promise<ServiceEvent[]> {
+    const { store, clock } = this.#components;
+    const { probes, startedAt } = this.#memoryOf(service.id, service);
+    for (const { route, subject } of store.view((tx) => taskComparisons(tx, service, task))) {
+      const answer = subject && (await this.#asker(attempt)(subject));
+      if (typeof answer === 'object' && !answer.limit)
+        probes.baselines.set(probeName(route), answer);
+      // It may still be starting.
+      else if (clock.monotonic() - startedAt < probeLimits(service).starting)
+        attempt.wakeIn(TICK_MS);
+    }
+    return learned(service, probes);
   }
 
   async #reconcileTask(id: string, attempt: Attempt): Promise<void> {
     const { store, logger } = this.#components;
     const task = store.view((tx) => tx.get('task', id));
     const service = task && store.view((tx) => tx.get('service', task.serviceId));
-    if (task && service && store.view((tx) => canTellAnswers(tx, task)))
-      return this.#learnAnswers(service, task, attempt);
     if (!task?.responseCheck || !service || !awaitsVerdict(task)) return this.#forget(id, attempt);
     const check = task.responseCheck;
+    const version = versionOf(service, task);
     const { probes } = this.#memoryOf(id, service);
-    const change = await this.#decide(service, task, check, attempt);
-    // A canary's task is not accepted yet.
-    const hasPassed = change?.phase === Phase.PASSED && !task.canary;
-    await this.#storeAnswers(service.id, probes.acceptedAnswers(hasPassed));
-    if (!change) return;
-    await store.update((tx) => {
-      const stored = tx.get('task', id);
-      if (stored?.responseCheck?.phase === check.phase)
-        tx.update('task', { ...stored, responseCheck: { ...check, ...change } });
-    });
-    if (change.phase === Phase.FAILED)
-      logger.info({ taskId: id, failure: change.failure }, 'a new task failed its response check');
+    const next = { ...check, ...(await this.#decide(version, task, check, attempt)) };
+    const events = task.prepared && awaitsProbe(service) ? learned(service, probes) : [];
+    const isChanged = !isSameMessage(ResponseCheck, check, next);
+    if (isChanged && openCandidate(version) && !store.view((tx) => isOld(tx, service, task)))
+      events.push(
+        next.phase === Phase.PASSED
+          ? passed(service, probes)
+          : doubted(next.failure, !next.holdsTraffic && !task.canary),
+      );
+    await this.#commit(service, events, isChanged ? { id, responseCheck: next } : undefined);
+    if (next.phase === Phase.FAILED)
+      logger.info({ taskId: id, failure: next.failure }, 'a new task failed its response check');
   }
 
-  async #learnAnswers(service: Service, task: Task, attempt: Attempt): Promise<void> {
-    if (!this.#components.sendProbe) return;
-    if (this.#elapsedMs(this.#memoryOf(task.id)) > RESPONSE_TIMEOUT_MS) return;
-    const ask = this.#asker(attempt);
-    const answers = new Map<string, Answer>();
-    const comparisons = this.#components.store.view((tx) => taskComparisons(tx, service, task));
-    for (const { route, subject } of comparisons) {
-      const answer = subject && (await ask(subject));
-      // It may still be starting.
-      if (typeof answer !== 'object' || answer.isUnavailable) return attempt.wakeIn(TICK_MS);
-      answers.set(routeName(route), answer);
-    }
-    await this.#storeAnswers(service.id, answers);
-  }
-
-  async #storeAnswers(id: string, answers: ReadonlyMap<string, Answer>): Promise<void> {
-    const { store } = this.#components;
-    const changed = (tx: ReadTx) => {
-      const stored = tx.get('service', id);
-      const service = stored && withAnswers(stored, answers);
-      return service === stored ? undefined : service;
-    };
-    if (!store.view(changed)) return;
+  /** Writes nothing if a request has overtaken the decision, which the next tick then repeats. */
+  async #commit(
+    base: Service,
+    events: readonly ServiceEvent[],
+    checked?: Pick<Task, 'id' | 'responseCheck'>,
+  ): Promise<void> {
+    const { store, clock } = this.#components;
+    if (events.length === 0 && !checked) return;
     await store.update((tx) => {
-      const service = changed(tx);
-      if (service) tx.update('service', service);
+      const [stored, task] = [tx.get('service', base.id), checked && tx.get('task', checked.id)];
+      if (!stored || !isSameRollout(stored, base)) return;
+      if (task) tx.update('task', { ...task, ...checked });
+      const service = advanced(tx, stored, clock.now(), ...events);
+      if (isSameMessage(Service, stored, service)) return;
+      const isRetargeted = awaitsTargetCheck(stored) && !awaitsTargetCheck(service);
+      tx.update(
+        'service',
+        isRetargeted ? withRouteClaims(tx, service, new Date(clock.now())) : service,
+      );
     });
   }
 
@@ -228,42 +253,46 @@ export class ResponseChecker implements Controller {
     check: ResponseCheck,
     attempt: Attempt,
   ): Promise<Change | undefined> {
-    const { store } = this.#components;
-    const memory = this.#memoryOf(task.id);
-    // An older agent would neither hold the task nor end it.
-    const level = levelOf(store.view((tx) => tx.get('node', task.nodeId))?.description);
-    if (level !== undefined && level < RESPONSES_FEATURE_LEVEL) return PASSED;
+    const { store, clock } = this.#components;
     if (!isRunning(task) && reasonOf(task) !== TaskReason.AWAITING_RESPONSE) {
       await this.#askPredecessor(service, task, attempt);
       return undefined;
     }
     attempt.wakeIn(TICK_MS);
-    // Another update has superseded it, and is about to stop it unless that one halts.
-    if (store.view((tx) => isOld(tx, service, task)))
-      return this.#elapsedMs(memory) < check.timeoutMs ? undefined : PASSED;
-    if (check.phase === Phase.TRIAL)
+    const isHeld = check.holdsTraffic && !isRunning(task);
+    if (isHeld && !store.view((tx) => hasServingTask(tx, service))) return { holdsTraffic: false };
+    // Another release has superseded it, and is about to stop it.
+    if (store.view((tx) => isOld(tx, service, task))) return isHeld ? undefined : PASSED;
+    const mode = store.view((tx) => checkOf(tx, service, task));
+    if (mode === Check.NONE) return PASSED;
+    if (check.phase === Phase.TRIAL && mode === Check.JUDGE)
       return isRunning(task) ? this.#try(service, task, check) : undefined;
-    const verdict = await memory.probes.attempt(
+    const limits = probeLimits(service, task);
+    const waitMs = isHeld ? check.timeoutMs : 0;
+    const { kind, failure, regression } = await this.#memoryOf(task.id, service).probes.attempt(
       this.#asker(attempt),
       store.view((tx) => taskComparisons(tx, service, task)),
-      { elapsedMs: this.#elapsedMs(memory), timeoutMs: check.timeoutMs },
+      mode === Check.JUDGE ? limits : { closed: waitMs, starting: waitMs, wrong: 0 },
+      clock.monotonic(),
     );
-    if (verdict.kind === 'pending') return undefined;
-    if (verdict.kind === 'unreachable')
-      return { phase: Phase.FAILED, failure: verdict.failure, isUnreachable: true };
+    if (mode === Check.AWAIT) return kind === 'pending' ? undefined : PASSED;
+    if (kind === 'pending') return { failure };
+    if (kind === 'unreachable') return { phase: Phase.FAILED, failure, isUnreachable: true };
     const seenAt = this.#traffic.get(service.id)?.seenAt ?? Number.NEGATIVE_INFINITY;
-    const hasTraffic = this.#components.clock.monotonic() - seenAt < TRAFFIC_TTL_MS;
-    if ('failure' in verdict) {
-      const phase = verdict.kind === 'doubted' && hasTraffic ? Phase.TRIAL : Phase.FAILED;
-      return { phase, failure: verdict.failure };
-    }
-    const isTried = hasTraffic && store.view((tx) => needsTrial(tx, service, task));
-    return isTried ? { phase: Phase.TRIAL, failure: '' } : PASSED;
+    const hasTraffic = reportsResponses(service) && clock.monotonic() - seenAt < TRAFFIC_TTL_MS;
+    if (!regression)
+      return hasTraffic && store.view((tx) => needsTrial(tx, service, task))
+        ? { phase: Phase.TRIAL, failure }
+        : PASSED;
+    // Clients may overrule the probe, but are sent to a held task only if it lacks no more than a page.
+    const { answer, before } = regression;
+    const isDoubt = !before || (isHeld ? rankOf(answer) : answer.grade) === GRADES.missing;
+    return { phase: isDoubt && hasTraffic ? Phase.TRIAL : Phase.FAILED, failure };
   }
 
   /** In a stop-first update, no old task may be left to compare with. */
   async #askPredecessor(service: Service, task: Task, attempt: Attempt): Promise<void> {
-    const memory = this.#memoryOf(task.id);
+    const memory = this.#memoryOf(task.id, service);
     const isPrepared = stateOf(task) >= TaskState.PREPARING;
     if (!task.prepared || memory.wasPrepared === isPrepared) return;
     memory.wasPrepared = isPrepared;
@@ -298,22 +327,16 @@ export class ResponseChecker implements Controller {
   }
 
   #asker({ signal }: Attempt): Ask {
-    const { sendProbe } = this.#components;
-    if (!sendProbe) return async () => 'refused';
+    const { sendProbe = async () => 'refused' as const } = this.#components;
     return (target) =>
       this.#probes.runAbortable(signal, () =>
         probe((request) => sendProbe(request, signal), target),
       );
   }
 
-  #elapsedMs(memory: Memory): number {
-    const now = this.#components.clock.monotonic();
-    memory.startedAt ??= now;
-    return now - memory.startedAt;
-  }
-
-  #memoryOf(id: string, service?: Service): Memory {
-    const memory = this.#memories.get(id) ?? { probes: new ProbeCheck(service?.acceptedAnswers) };
+  #memoryOf(id: string, { acceptedAnswers }: Service): Memory {
+    const startedAt = this.#components.clock.monotonic();
+    const memory = this.#memories.get(id) ?? { probes: new ProbeCheck(acceptedAnswers), startedAt };
     this.#memories.set(id, memory);
     return memory;
   }
@@ -323,19 +346,4 @@ export class ResponseChecker implements Controller {
     this.#traffic.set(serviceId, traffic);
     return traffic;
   }
-}
-
-function awaitsVerdict(task: Task): boolean {
-  return isUndecided(task.responseCheck) && isRunnable(task) && !hasEnded(task);
-}
-
-function checksTargets({ updateStatus }: Service): boolean {
-  return isUndecided(updateStatus?.targetCheck);
-}
-
-/** One trial proves a release, and so does a canary. */
-function needsTrial(tx: ReadTx, service: Service, task: Task): boolean {
-  if (task.canary || promotedCanary(service)) return false;
-  const proven = provenTask(tx, service);
-  return !proven || !isOfThisUpdate(service, proven);
 }

@@ -1,7 +1,7 @@
 // One request to a route's path on one task, as a client's would arrive through the proxy.
 
 import { GRPC_SERVER_ERRORS } from '../../../common/edge/routes/grpc-status.ts';
-import { matchesPath, type Route } from '../../../common/edge/routes/route.ts';
+import { matchesPath, type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { protocolName, type RouteTarget } from '../../../common/edge/routes/target.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 
@@ -37,25 +37,35 @@ export interface Subject {
   readonly route: Route;
   readonly target: RouteTarget;
   readonly isSecure: boolean;
-  /** A refused connection is an answer. */
+  /** A refused connection counts although no answer of the old version is known. */
   readonly mustListen?: boolean;
 }
 
 export const GRADES = { fine: 0, missing: 1, broken: 2 } as const;
 
 export interface Answer {
-  readonly grade: (typeof GRADES)[keyof typeof GRADES];
+  readonly grade: number;
   /** Follows "got". */
   readonly text: string;
-  /** A server that is still starting may answer so. */
-  readonly isUnavailable?: boolean;
+  /** Which time limit applies; by default that for a wrong answer. */
+  readonly limit?: 'closed' | 'starting';
 }
 
-export type Ask = (subject: Subject) => Promise<Answer | 'unreachable' | 'refused'>;
+export type Ask = (subject: Subject) => Promise<Answer | 'unreachable'>;
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** An application that refuses a client has decided to. */
 const REFUSALS = [401, 402, 403, 407, 429];
+
+/** Higher is worse. A denial is the worst of the fine answers, and 400 is worse than a missing page. */
+export function rankOf({ grade, text }: Answer): number {
+  return grade + (['400', '401', '403'].includes(text) ? 0.5 : 0);
+}
+
+/** What the probe requests, for messages and as the key of stored answers. */
+export function probeName(route: Route): string {
+  return route.checkPath ? route.host + route.checkPath : routeName(route);
+}
 
 /** Follows the redirects that stay within the route, with their cookies. */
 export async function probe(
@@ -64,18 +74,12 @@ export async function probe(
 ): ReturnType<Ask> {
   const { route, target, isSecure } = subject;
   let url = new URL(
-    `${isSecure ? 'https' : 'http'}://${route.host.replace('*', 'www')}${route.path}`,
+    `${isSecure ? 'https' : 'http'}://${route.host.replace('*', 'www')}${route.checkPath ?? route.path}`,
   );
   const cookies = new Map<string, string>();
   for (let hops = 0; hops <= ROUTE_LIMITS.probeRedirects.max; hops++) {
     const response = await send(requestOf(subject, url, [...cookies.values()]));
-    if (response === 'refused' && subject.mustListen)
-      return {
-        grade: GRADES.broken,
-        text: `no connection on port ${target.port}`,
-        isUnavailable: true,
-      };
-    if (response === 'unreachable' || response === 'refused') return response;
+    if (response === 'unreachable') return response;
     if (typeof response === 'string') return failureAnswer(response, target);
     const next = nextUrl(response, url, subject);
     if (!next) return answerOf(response);
@@ -127,20 +131,18 @@ function nextUrl(
   return next;
 }
 
-function failureAnswer(failure: 'invalid' | 'timeout', { protocol }: RouteTarget): Answer {
-  return failure === 'invalid'
-    ? { grade: GRADES.broken, text: `no ${protocolName(protocol)} response` }
-    : {
-        grade: GRADES.broken,
-        text: `no response in ${ROUTE_LIMITS.probeTimeout.max}s`,
-        isUnavailable: true,
-      };
+function failureAnswer(failure: ProbeFailure, { port, protocol }: RouteTarget): Answer {
+  const grade = GRADES.broken;
+  if (failure === 'refused')
+    return { grade, text: `no connection on port ${port}`, limit: 'closed' };
+  if (failure === 'invalid') return { grade, text: `no ${protocolName(protocol)} response` };
+  return { grade, text: `no response in ${ROUTE_LIMITS.probeTimeout.max}s`, limit: 'starting' };
 }
 
 function answerOf({ status, grpcStatus = 0 }: ProbeResponse): Answer {
   const text = String(status);
-  if (status >= 500)
-    return { grade: GRADES.broken, text, isUnavailable: status >= 502 && status <= 504 };
+  if (status >= 502 && status <= 504) return { grade: GRADES.broken, text, limit: 'starting' };
+  if (status >= 500) return { grade: GRADES.broken, text };
   if (status === 200 && GRPC_SERVER_ERRORS.includes(grpcStatus))
     return { grade: GRADES.broken, text: `gRPC status ${grpcStatus}` };
   return { grade: status < 400 || REFUSALS.includes(status) ? GRADES.fine : GRADES.missing, text };

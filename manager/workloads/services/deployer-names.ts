@@ -12,6 +12,7 @@ import {
 } from '../../model/networks/dns-names.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { owningStack } from '../../model/owners.ts';
+import { knownSpecs } from '../../model/releases/facts.ts';
 import { nameOf, networksOf } from '../../model/specs/specs.ts';
 import { hasEnded } from '../../model/tasks/tasks.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -60,7 +61,7 @@ function stillUsed(tx: ReadTx, stored: Service | undefined, service: Service): D
   const networkIds = new Set(stored?.deployerNames?.names.map(({ networkId }) => networkId));
   return [...networkIds].flatMap((id) => {
     const names = [...deployerNamesOn(stored, id).values()];
-    const inSpecs = new Set([...namesOn(service.spec, id), ...namesOn(service.previousSpec, id)]);
+    const inSpecs = new Set(knownSpecs(service).flatMap((spec) => [...namesOn(spec, id)]));
     if (names.every(({ name }) => inSpecs.has(name))) return names;
     const inTasks = namesOfTasks(tx, service, id);
     return names.filter(({ name }) => inSpecs.has(name) || inTasks.has(name));

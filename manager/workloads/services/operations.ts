@@ -1,3 +1,4 @@
+import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
@@ -12,6 +13,7 @@ import {
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { LiteralLabels } from '../../../proto/gen/swarm/specs.ts';
 import { auditChange } from '../../admission/audit.ts';
+import { requireLevel } from '../../admission/feature-gate.ts';
 import { restrictedCaller } from '../../admission/origin.ts';
 import { required } from '../../admission/required.ts';
 import { refuseRestartForPort, refuseUnservedRoutes } from '../../admission/routes/old-tasks.ts';
@@ -30,14 +32,18 @@ import {
 } from '../../admission/write.ts';
 import { withCurrentAllowLists } from '../../model/networks/allow-lists.ts';
 import { raiseRequiredLevel } from '../../model/nodes/cluster-level.ts';
+import { rollbackTarget } from '../../model/releases/facts.ts';
 import { begunHandovers, handoverDetails } from '../../model/routes/handovers.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { hasEarlierTargets } from '../../model/routes/task-targets.ts';
+import { changesRelease, hasEarlierTargets } from '../../model/routes/task-targets.ts';
+import { withReplicas } from '../../model/services/autoscale.ts';
 import { hasStableVersion } from '../../model/services/canary.ts';
+import { replicasOf } from '../../model/specs/modes.ts';
 import { serviceChanges } from '../../model/specs/spec-changes.ts';
 import { sizeOf } from '../../store/encoding/sizes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { allocateService } from '../allocator/service.ts';
+import { advanced } from '../releases/apply.ts';
 import { applyWriteSteps } from './write-steps.ts';
 
 /**
@@ -98,9 +104,16 @@ export function writeUpdate(
   const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
   const stored = requireObject(tx, 'service', request.serviceId);
   refuseStale(stored, version);
+  const { skipsResponseCheck, restoresRelease } = request;
+  if (skipsResponseCheck || restoresRelease) {
+    const name = restoresRelease
+      ? 'a rollback to the earlier release'
+      : 'skipping the response check';
+    requireLevel(tx, { name, level: RELEASES_FEATURE_LEVEL, scope: 'managers' });
+  }
   const write: ServiceWrite = rollback
     ? rollbackOf(tx, stored, request)
-    : { source: 'client', spec };
+    : { source: 'client', spec, skipsResponseCheck };
   const written = putService(context, tx, stored, {
     ...write,
     takesRoutes: request.takesRoutes,
@@ -162,7 +175,7 @@ export function putService(
   if (stored && write.source === 'client' && write.readVersion !== undefined)
     refuseRestartForPort(tx, stored, service, now);
   if (hasEarlierTargets(service)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
-  const complete = fitted(withStableAllowLists(allocateService(tx, service)));
+  const complete = fitted(tx, withStableAllowLists(allocateService(tx, service)), now);
   const refusal = limitRefusal(tx, complete, write.caller?.Stacks, write.admission);
   if (refusal) throw refusal;
   const isDeploy = write.source === 'stack' && !write.isStackRollback;
@@ -174,13 +187,19 @@ export function putService(
 
 function rollbackOf(
   tx: ReadTx,
-  { id, spec, previousSpec }: Service,
-  { restoresAccess }: UpdateServiceRequest,
+  stored: Service,
+  { restoresAccess, restoresRelease }: UpdateServiceRequest,
 ): ServiceWrite {
-  if (!previousSpec) throw failedPrecondition(`service ${id} does not have a previous spec`);
+  const { id, spec } = stored;
+  const { spec: target, version } = rollbackTarget(stored, restoresRelease) ?? {};
+  if (!target || (restoresRelease && !changesRelease(spec, target))) {
+    const lacking = restoresRelease ? 'an earlier release' : 'a previous spec';
+    throw failedPrecondition(`service ${id} does not have ${lacking}`);
+  }
   const kind = restoresAccess ? 'whole' : 'manual';
-  const routed = withCurrentRules(tx, previousSpec, { own: routesOf(spec) }, kind);
-  return { source: 'rollback', spec: withKeptAllowLists(routed, portsOf(spec), kind) };
+  const scaled = restoresRelease ? withReplicas(target, replicasOf(spec) ?? 0) : target;
+  const routed = withCurrentRules(tx, scaled, { own: routesOf(spec) }, kind);
+  return { source: 'rollback', version, spec: withKeptAllowLists(routed, portsOf(spec), kind) };
 }
 
 /** During a canary, new tasks of the stable version get the current lists too. */
@@ -190,15 +209,17 @@ function withStableAllowLists(service: Service): Service {
   return { ...service, stableEndpoint: withCurrentAllowLists(stableEndpoint, endpoint) };
 }
 
-/** Drops the previous spec if there is no space for both, as with one stored before specs had a limit. */
-function fitted(service: Service): Service {
-  if (!service.previousSpec || sizeOf(Service, service) <= CLUSTER_LIMITS.objectBytes.max)
-    return service;
+/** Drops former specs, the oldest first, if there is no space for them. */
+function fitted(tx: ReadTx, service: Service, now: number): Service {
+  const fits = (one: Service) => sizeOf(Service, one) <= CLUSTER_LIMITS.objectBytes.max;
+  if (!service.releases || fits(service)) return service;
+  const trimmed = advanced(tx, service, now, { kind: 'trim' });
+  if (fits(trimmed)) return trimmed;
   if (hasStableVersion(service)) {
     throw failedPrecondition(
       'the service is too large to store two versions',
       'Update it without a canary ("--canary none").',
     );
   }
-  return { ...service, previousSpec: undefined, previousSpecVersion: undefined };
+  return advanced(tx, service, now, { kind: 'forget' });
 }

@@ -1,12 +1,12 @@
 import { JobRun_State, type Service } from '../../../proto/gen/swarm/objects.ts';
 import { awake, withCurrentScaleStatus } from '../../model/services/autoscale.ts';
-import { hasStableVersion } from '../../model/services/canary.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { runsOf, withStatus } from '../cron/advance.ts';
 import { ended, isActive } from '../cron/history.ts';
 import { withCronStatus } from '../cron/operations.ts';
+import { advanced } from '../releases/apply.ts';
 
-/** Stops, starts or wakes a service. An unfinished update ends, since every new task gets the current spec. */
+/** Stops, starts or wakes a service. An unfinished update begins anew with the next task. */
 export function withStopped(
   tx: ReadTx,
   service: Service,
@@ -16,13 +16,12 @@ export function withStopped(
   const spec = service.spec && awake(service.spec);
   if (Boolean(service.stopped) === Boolean(stopped))
     return spec === service.spec ? service : { ...service, spec };
-  // A canary is only suspended: its version is still unjudged.
-  const updateStatus = hasStableVersion(service) ? service.updateStatus : undefined;
+  const suspended = advanced(tx, service, now, { kind: 'suspend' });
   // The instants that a stopped cron job missed are skipped, not caught up.
   const changed = withCronStatus(
     tx,
     service,
-    withCurrentScaleStatus({ ...service, spec, stopped, updateStatus }, service),
+    withCurrentScaleStatus({ ...suspended, spec, stopped }, service),
     now,
   );
   if (!stopped || !changed.cronStatus) return changed;

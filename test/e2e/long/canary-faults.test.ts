@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isUpdatePaused } from '../../../manager/model/releases/facts.ts';
 import { activeCanary } from '../../../manager/model/services/canary.ts';
-import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
 import { imageOf, withContainer } from '../../../manager/model/specs/specs.ts';
 import { isRunning } from '../../../manager/model/tasks/tasks.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';

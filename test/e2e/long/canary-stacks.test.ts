@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import { AUTOSCALE_LABEL } from '../../../common/workloads/policies/labels.ts';
-import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
+import { isUpdatePaused } from '../../../manager/model/releases/facts.ts';
 import { filesIn } from '../../../manager/model/specs/specs.ts';
 import { stackMembers } from '../../../manager/stacks/members.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/workloads/policies/labels.ts';
+import { isUpdatePaused } from '../../../manager/model/releases/facts.ts';
 import { withReplicas } from '../../../manager/model/services/autoscale.ts';
 import { trafficSplitOf } from '../../../manager/model/services/canary.ts';
 import { withForcedUpdate } from '../../../manager/model/services/dirty.ts';
-import { isUpdatePaused } from '../../../manager/model/services/update-config.ts';
 import {
   CanaryStatus_Phase as Phase,
   CanaryComparison_Verdict as Verdict,

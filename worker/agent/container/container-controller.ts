@@ -72,7 +72,7 @@ export class ContainerController implements Controller {
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
     this.#allowLists = new TaskAllowLists(components, init.task, () => this.#main.find());
-    this.#responses = new ResponseGate(components.clock, init.task.responseCheck);
+    this.#responses = new ResponseGate(components.clock, init.task);
   }
 
   async prepare(signal: AbortSignal, reportProgress: (progress: string) => void): Promise<void> {
@@ -286,7 +286,9 @@ export class ContainerController implements Controller {
       await Promise.race([this.#responses.untilAdmitted(signal, report), this.#main.wait(signal)]);
     }
     signal.throwIfAborted();
-    if (holdsTraffic && !this.#sidecars.hasFailed) await engine.admitTraffic(id);
+    // A check may have held the task when an earlier run of the daemon created its container.
+    if ((holdsTraffic || this.#task.responseCheck) && !this.#sidecars.hasFailed)
+      await engine.admitTraffic(id);
     if (holdsTraffic || !hasHealthCheck)
       this.#isListening = await unlessAborted(engine.serves(id), signal);
     if (this.#ports.status?.closed.length) this.#ports.sample();

@@ -1,13 +1,19 @@
 // Fixes the default policy of each mount when a service gets it, so that scaling does not loosen it.
+
 import { PRE_START_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../../common/data/volume-stamp.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
-import { type Mount, Mount_MountType } from '../../../../proto/gen/swarm/specs.ts';
+import {
+  type Mount,
+  Mount_MountType,
+  type ServiceSpec,
+} from '../../../../proto/gen/swarm/specs.ts';
 import {
   MountDefault_Rule as Rule,
   type VolumeGroup,
 } from '../../../../proto/gen/swarm/volumes.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
+import { knownSpecs } from '../../../model/releases/facts.ts';
 import { hasHostPorts, isGlobal, isJob, replicasOf } from '../../../model/specs/modes.ts';
 import { CLAIMS_FEATURE_LEVEL } from '../../../model/volumes/claim-lifecycle.ts';
 import { pinnedUsers } from '../../../model/volumes/copy-state.ts';
@@ -42,8 +48,9 @@ export function withVolumeDefaults(tx: ReadTx, write: Write): Service {
   if (wanted.length === 0 && !isInStack) return service;
   if (!supportsLevel(tx, STAMPS_FEATURE_LEVEL)) return service;
 
-  // The previous spec keeps its rules for a rollback.
-  const previous = dataMounts(service.previousSpec?.task);
+  // Former specs keep their rules for a rollback.
+  const former = knownSpecs(stored);
+  const previous = former.flatMap(({ task }) => dataMounts(task));
   const rules = new Map(previous.map(({ source }) => [source, ruleOf(service, source)]));
   for (const mount of wanted) {
     const decide = mount.type === Mount_MountType.BIND ? bindRule : volumeRule;
@@ -56,7 +63,7 @@ export function withVolumeDefaults(tx: ReadTx, write: Write): Service {
     mounts: [...rules].flatMap(([source, rule]) => (rule === undefined ? [] : [{ source, rule }])),
     pinsSlotVolumes: stored ? (stored.volumeDefaults?.pinsSlotVolumes ?? false) : isInStack,
     slotTargets: isInStack ? slotTargetsOf(tx, stepOf || name) : [],
-    sidecarTargets: isInStack ? sidecarTargetsOf(tx, service) : [],
+    sidecarTargets: isInStack ? sidecarTargetsOf(tx, [service.spec as ServiceSpec, ...former]) : [],
     group: group ?? stored?.volumeDefaults?.group,
   };
   return { ...service, volumeDefaults };
@@ -115,7 +122,7 @@ function bindRule(tx: ReadTx, write: Write, mount: Mount): Rule | undefined {
 }
 
 function isNewMount({ stored }: Write, { source }: Mount): boolean {
-  return [stored?.spec, stored?.previousSpec].every(
+  return knownSpecs(stored).every(
     (spec) => !dataMounts(spec?.task).some((mount) => mount.source === source),
   );
 }

@@ -3,9 +3,9 @@
 import type { AlertKind } from '../../../../common/api/health/alerts.ts';
 import { Stack_State as StackState } from '../../../../proto/gen/swarm/stacks.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { isUpdatePaused, isUpdating } from '../../../model/releases/facts.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { jobOutcome } from '../../../model/services/jobs.ts';
-import { isUpdatePaused, isUpdating } from '../../../model/services/update-config.ts';
 import type { Context } from '../../findings/context.ts';
 import { nextStartFinding } from '../../findings/data/idle-data.ts';
 import { updateFinding } from '../../findings/services/update-findings.ts';

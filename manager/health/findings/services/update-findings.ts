@@ -3,8 +3,8 @@ import { failedTaskIdOf, rollbackObstacleOf } from '../../../../common/workloads
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { Stack_State as StackState } from '../../../../proto/gen/swarm/stacks.ts';
 import { UpdateStatus_UpdateState as UpdateState } from '../../../../proto/gen/swarm/types.ts';
+import { isUpdatePaused, rolloutOf } from '../../../model/releases/facts.ts';
 import { activeCanary, failedCanary } from '../../../model/services/canary.ts';
-import { isUpdatePaused } from '../../../model/services/update-config.ts';
 import { culpritOf } from '../../../model/tasks/reason.ts';
 import { byAge, endedByItself } from '../../../model/tasks/tasks.ts';
 import { ROLLED_BACK_ALERT_MS } from '../../../model/thresholds.ts';
@@ -87,7 +87,7 @@ function blame(
   service: Service,
   summary: string,
 ): Pick<Finding, 'summary' | 'details' | 'task' | 'culprit'> | undefined {
-  const targetFailure = service.updateStatus?.targetCheck?.failure;
+  const targetFailure = rolloutOf(service)?.failure?.answer;
   if (targetFailure)
     return {
       summary: `${summary}: the tasks do not serve a changed route`,

@@ -1,5 +1,6 @@
 import { imageKey } from '../../../../common/docker/images/keys.ts';
 import { containersIn } from '../../../../common/workloads/tasks/containers.ts';
+import { knownSpecs } from '../../../model/releases/facts.ts';
 import type { ReadTx } from '../../../store/types.ts';
 
 /**
@@ -8,9 +9,8 @@ import type { ReadTx } from '../../../store/types.ts';
  */
 export function neededImages(tx: ReadTx, keys: readonly string[], isLocalOnly: boolean): string[] {
   const needed = new Set<string>();
-  for (const { spec, previousSpec } of tx.all('service')) {
-    for (const { image } of [spec?.task, previousSpec?.task].flatMap(containersIn))
-      needed.add(imageKey(image));
+  for (const { task } of [...tx.all('service')].flatMap(knownSpecs)) {
+    for (const { image } of containersIn(task)) needed.add(imageKey(image));
   }
   // Ten revisions of registry images could fill a disk, and a rollback can pull those again.
   if (isLocalOnly) for (const image of revisionImages(tx)) needed.add(imageKey(image));

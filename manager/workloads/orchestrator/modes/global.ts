@@ -3,6 +3,7 @@ import type { Node, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { acceptsTasks, isInvalid, keepsTasks } from '../../../model/nodes/nodes.ts';
 import { satisfies } from '../../../model/nodes/satisfies.ts';
+import { rolloutOf } from '../../../model/releases/facts.ts';
 import { awaitsUpdate } from '../../../model/services/slots.ts';
 import { isExhausted } from '../../../model/tasks/restart-policy.ts';
 import { isRunnable, isRunning } from '../../../model/tasks/tasks.ts';
@@ -36,7 +37,7 @@ export function* spreadGlobally(plan: Plan): Steps {
 
 function isExcludedByUpdate({ service, slots }: Plan, task: Task, node: Node): boolean {
   if (isInvalid(node) || !satisfies(node, task.spec?.placement?.constraints ?? [])) return false;
-  return !service.updateStatus || awaitsUpdate(service, task, () => slots.get(node.id) ?? []);
+  return !rolloutOf(service) || awaitsUpdate(service, task, () => slots.get(node.id) ?? []);
 }
 
 function runsOnEligibleNode(plan: Plan): boolean {

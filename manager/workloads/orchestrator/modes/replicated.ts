@@ -1,11 +1,8 @@
 import type { Steps } from '../../../../common/async/time-slices.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
-import { isDirty } from '../../../model/services/dirty.ts';
-import { isUpdatePaused } from '../../../model/services/update-config.ts';
 import { replicasOf } from '../../../model/specs/modes.ts';
 import { isExhausted } from '../../../model/tasks/restart-policy.ts';
-import { isRunnable, isRunning } from '../../../model/tasks/tasks.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
 import type { Plan } from '../plan.ts';
 import { mustWait, type StartTimes } from '../start-times.ts';
@@ -39,7 +36,6 @@ function* addSlots(
   taken: ReadonlyMap<string, unknown>,
   count: number,
 ): Steps {
-  const like = workingTask(plan);
   let slot = 1;
   for (let added = 0; added < count; slot++) {
     if (taken.has(`${slot}`)) continue;
@@ -47,23 +43,11 @@ function* addSlots(
     const waits =
       plan.slots.get(`${slot}`)?.some((task) => mustWait(plan, task)) &&
       mustStopFirst(plan.service);
-    const place = { slot, nodeId: '', ...(like && { like }) };
-    const { id } = plan.create(place, waits ? TaskState.READY : TaskState.RUNNING);
+    const { id } = plan.create({ slot, nodeId: '' }, waits ? TaskState.READY : TaskState.RUNNING);
     if (waits) starts.set(id, plan.view.now);
     added++;
     yield;
   }
-}
-
-/** The autoscaler does not resume a paused update, so its replicas get the spec that still works. */
-function workingTask(plan: Plan): Task | undefined {
-  const { service, view } = plan;
-  if (!service.spec?.autoscale || !isUpdatePaused(service)) return undefined;
-  const old = view.tasks.find(
-    (task) => isRunnable(task) && isRunning(task) && isDirty(service, task, plan.nodeOf(task)),
-  );
-  const isUsable = old && view.removedReferences({ ...service.spec, task: old.spec }).length === 0;
-  return isUsable ? old : undefined;
 }
 
 function* dropSlots(plan: Plan, taken: ReadonlyMap<string, readonly Task[]>, keep: number): Steps {

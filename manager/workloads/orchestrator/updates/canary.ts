@@ -6,6 +6,8 @@ import {
 } from '../../../../proto/gen/swarm/canary.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { openCandidate } from '../../../model/releases/facts.ts';
+import { viewWith } from '../../../model/releases/record.ts';
 import { withReplicas } from '../../../model/services/autoscale.ts';
 import {
   activeCanary,
@@ -65,7 +67,7 @@ export function* splitSides(view: ServiceView): Steps<Sides> {
   const main = { ...base, service: stableVersionOf(service), tasks: unmarked };
   if (!mark || !service.spec) return { main, actions };
   const spec = withReplicas(service.spec, canaryReplicas(service));
-  const version = { ...service, spec, updateStatus: undefined };
+  const version = viewWith({ ...service, spec }, { candidate: openCandidate(service) });
   return { main, canary: { ...base, service: version, tasks: marked, mark }, actions };
 }
 

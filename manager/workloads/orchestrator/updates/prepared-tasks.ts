@@ -2,11 +2,12 @@ import type { Steps } from '../../../../common/async/time-slices.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { supportsLevel } from '../../../model/nodes/cluster-level.ts';
-import { budgetLeft, isUpdatePaused, isUpdating } from '../../../model/services/update-config.ts';
+import { isUpdatePaused, isUpdating } from '../../../model/releases/facts.ts';
+import { isOfThisUpdate } from '../../../model/services/dirty.ts';
+import { budgetLeft } from '../../../model/services/update-config.ts';
 import {
   endedByItself,
   hasEnded,
-  isOfThisUpdate,
   isRunning,
   isUnplaced,
   stateOf,

@@ -4,9 +4,9 @@ import type { Network, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { isAllocated, isOverlay } from '../../../model/networks/networks.ts';
 import { isInvalid } from '../../../model/nodes/nodes.ts';
+import { isOfThisUpdate } from '../../../model/services/dirty.ts';
 import { isGlobal } from '../../../model/specs/modes.ts';
 import {
-  isOfThisUpdate,
   isRunnable,
   isRunning,
   isUnplaced,

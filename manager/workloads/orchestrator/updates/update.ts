@@ -7,20 +7,23 @@ import {
   UpdateConfig_UpdateOrder as Order,
   TaskReason,
   TaskState,
-  UpdateStatus_UpdateState as UpdateState,
 } from '../../../../proto/gen/swarm/types.ts';
-import { isUndecided, isUnproven } from '../../../model/routes/response-check.ts';
+import {
+  isRollingBack,
+  isUpdating,
+  openCandidate,
+  rolloutOf,
+} from '../../../model/releases/facts.ts';
+import { awaitsProbe, isUnproven, startWaitMs } from '../../../model/routes/response-check.ts';
 import { promotedCanary } from '../../../model/services/canary.ts';
-import { isDirty } from '../../../model/services/dirty.ts';
+import { isDirty, isOfThisUpdate } from '../../../model/services/dirty.ts';
 import { moveIn } from '../../../model/services/slots.ts';
 import {
   budgetLeft,
   configOf,
   delayMs,
-  isUpdating,
   monitorMs,
   PROGRESS_DEADLINE_MS,
-  startWaitMs,
 } from '../../../model/services/update-config.ts';
 import { hasHostPorts } from '../../../model/specs/modes.ts';
 import { updateTime } from '../../../model/tasks/logical-time.ts';
@@ -29,7 +32,6 @@ import { isExhausted, restartOf } from '../../../model/tasks/restart-policy.ts';
 import {
   endedByItself,
   hasEnded,
-  isOfThisUpdate,
   isRunnable,
   isRunning,
   isUnplaced,
@@ -38,11 +40,18 @@ import {
 import { PLATFORM_FAILURES } from '../../../model/thresholds.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
 import type { Plan } from '../plan.ts';
-import { isBeingReplaced, placementOf } from '../restart.ts';
+import { isBeingReplaced, passedAt, placementOf } from '../restart.ts';
 import { mustWait, type StartTimes } from '../start-times.ts';
 import { supportsPreparedTasks } from './prepared-tasks.ts';
 import { exemptTasks, needsOldPlace, PlacementMemory, type Progress } from './update-placement.ts';
-import { begin, complete, halt, taskCause } from './update-status.ts';
+import {
+  complete,
+  failureOf,
+  hasNewTasks,
+  judgeCandidate,
+  noteReplacement,
+  withdrawUnproven,
+} from './verdicts.ts';
 
 /** What an update remembers between two looks at its service; lost with the leader, and derived again. */
 export class UpdateMemory {
@@ -74,18 +83,22 @@ export class UpdateMemory {
  * and acts on them, and ends the update. All it knows comes from the store and `memory`.
  */
 export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
-  const state = plan.service.updateStatus?.state ?? UpdateState.UNKNOWN;
   yield* retireReplaced(plan);
-  if (plan.view.isCanarySide) return;
+  if (!plan.view.isCanarySide) {
+    yield* rollOut(plan, starts, memory);
+    judgeCandidate(plan);
+    noteReplacement(plan);
+  }
+  yield* withdrawUnproven(plan, starts);
+}
+
+function* rollOut(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   if (!isUpdating(plan.service)) {
     memory.clear();
-    if (
-      state !== UpdateState.UNKNOWN ||
-      (yield* progressOf(plan, memory)).every(({ dirty }) => dirty.length === 0)
-    ) {
-      return;
-    }
-    begin(plan);
+    if (rolloutOf(plan.service)) return;
+    const isOpen = openCandidate(plan.service) !== undefined;
+    if (!(yield* progressOf(plan, memory)).some(({ dirty }) => isOpen || dirty.length > 0)) return;
+    plan.advance({ kind: 'begin' });
   }
   memory.follow(updateTime(plan.service));
   const startsFirst =
@@ -108,8 +121,11 @@ export function* updateTasks(plan: Plan, starts: StartTimes, memory: UpdateMemor
     replace(plan, starts, slot, method);
     yield;
   }
-  if (isUndecided(plan.service.updateStatus?.targetCheck)) return;
-  if (waiting.length === 0 && busy === 0 && isQuiet(plan, slots, memory)) complete(plan, slots);
+  if (waiting.length > 0 || busy > 0 || !isQuiet(plan, slots, memory)) return;
+  const isProbed = awaitsProbe(plan.service) && Number.isFinite(passedAt(plan));
+  if (slots.length === 0 && openCandidate(plan.service) && !isRollingBack(plan.service))
+    plan.advance({ kind: 'suspend' });
+  else if (!isProbed) complete(plan, slots);
 }
 
 /** No new task could take the requests of an old one that stops first. */
@@ -189,11 +205,10 @@ function successorIn(plan: Plan, slot: readonly Task[], dirty: readonly Task[]):
   // The replacement of a task that the platform ended is watched instead, if there is one.
   if (made.length > 0) return made.find((task) => !wasLost(task)) ?? made.at(-1);
   if (dirty.length === 0) {
-    // Any write, even a scale, resumes a paused update: it must not move past the slot that it broke.
-    const isRollback = plan.service.updateStatus?.state === UpdateState.ROLLBACK_STARTED;
-    const isStarting = (task: Task) =>
-      isRunnable(task) && stateOf(task) < TaskState.RUNNING && !isUnplaced(task);
-    return isRollback ? undefined : slot.find(isStarting);
+    // A retry must not move past the slot that the release broke.
+    const isWatched = (task: Task) =>
+      isRunnable(task) && !isUnplaced(task) && (!isRunning(task) || hasNewTasks(plan.service));
+    return isRollingBack(plan.service) ? undefined : slot.find(isWatched);
   }
   return slot.find((task) => isRunnable(task) && !isBeingReplaced(plan, task));
 }
@@ -220,15 +235,11 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
     } else if (endedByItself(created)) {
       if (isCompletedOneShot(plan, slot, created)) continue;
       const isEarly = ran === undefined || plan.stateSince(created) - ran <= monitor;
-      if (
-        isEarly ||
-        isUndecided(created.responseCheck) ||
-        reasonOf(created) === TaskReason.BAD_RESPONSES
-      )
-        memory.failed.add(created.id);
+      const check = created.responseCheck;
+      if (isEarly || (check && check.phase !== CheckPhase.PASSED)) memory.failed.add(created.id);
     } else if (!hasEnded(created)) {
       const start = memory.placement.deadlineStarts.get(created.id) ?? plan.watchedSince(created);
-      const deadline = start + PROGRESS_DEADLINE_MS + startWaitMs(created);
+      const deadline = start + PROGRESS_DEADLINE_MS + startWaitMs(plan.service, created);
       if (deadline <= plan.view.now) memory.failed.add(created.id);
       else plan.wake(deadline);
     }
@@ -247,30 +258,25 @@ function isCompletedOneShot(plan: Plan, { key, dirty }: Progress, task: Task): b
 /** True when the update does not go on: it is paused, or has become a rollback. */
 function haltOnFailure(plan: Plan, slots: readonly Progress[], memory: UpdateMemory): boolean {
   const { failureAction, maxFailureRatio } = configOf(plan.service);
-  const { state, targetCheck } = plan.service.updateStatus ?? {};
-  if (state === UpdateState.UPDATING && targetCheck?.phase === CheckPhase.FAILED) {
-    // No task was replaced, so a pause would only leave a spec that is not in effect.
-    const text = `because the tasks do not serve the changed route: ${targetCheck.failure}`;
-    halt(plan, { targetCheck, text }, true);
-    return true;
-  }
   if (failureAction === FailureAction.CONTINUE) return false;
   const total = slots.filter(({ dirty, created }) => created || dirty.length > 0).length;
   if (memory.failed.size === 0 || memory.failed.size / total <= maxFailureRatio) return false;
-  const failedId = [...memory.failed].at(-1);
-  halt(plan, taskCause(slots, failedId), wouldGoLive(plan, slots, failedId));
+  const taskId = [...memory.failed].at(-1);
+  const failed = slots.find(({ created }) => created?.id === taskId)?.created;
+  plan.advance({
+    kind: 'fail',
+    failure: failureOf(failed, taskId),
+    mustRollBack: wouldGoLive(plan, slots, failed),
+  });
+  // After a rollback, the slots are looked at again with the other spec.
+  plan.wake(plan.view.now);
   return true;
 }
 
 /** A start-first pause keeps the old tasks. If the update woke the service there are none, and clients would get the rejected release. */
-function wouldGoLive(
-  plan: Plan,
-  slots: readonly Progress[],
-  failedId: string | undefined,
-): boolean {
+function wouldGoLive(plan: Plan, slots: readonly Progress[], failed: Task | undefined): boolean {
   const { service, view } = plan;
   if (configOf(service).order !== Order.START_FIRST || mustStopFirst(service)) return false;
-  const failed = slots.find(({ created }) => created?.id === failedId)?.created;
   if (!failed || reasonOf(failed) !== TaskReason.BAD_RESPONSES) return false;
   const isAccepted = (task: Task) => isRunnable(task) && isRunning(task) && !isUnproven(task);
   return slots.every(({ dirty }) => dirty.length === 0) && !view.tasks.some(isAccepted);

@@ -7,7 +7,7 @@ import {
   alertContext,
   candidatesFor,
 } from '../../../../manager/health/alerts/evaluation/targets.ts';
-import { isUpdatePaused } from '../../../../manager/model/services/update-config.ts';
+import { isUpdatePaused } from '../../../../manager/model/releases/facts.ts';
 import { withContainer } from '../../../../manager/model/specs/specs.ts';
 import { isRunnable } from '../../../../manager/model/tasks/tasks.ts';
 import { taskVolumes } from '../../../../manager/model/volumes/claims.ts';

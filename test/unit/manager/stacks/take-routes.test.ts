@@ -153,7 +153,10 @@ test('a successor that answers with errors gets the route once it recovers, from
   await world.idle();
   assert.deepEqual(world.served(), ['/ old_web']);
   const [claim] = world.stored('new_web').routeClaims?.claims ?? [];
-  assert.equal(claim?.handoverFailure, 'a request for x.test got 500');
+  assert.equal(
+    claim?.handoverFailure,
+    'a request to x.test got 500 from the new version for 30s, and 200 from the old one',
+  );
   await plane.newLeader();
   plane.sendProbe = async ({ address }) => ({ status: isHolder(address) ? 200 : 404 });
   await world.idle();
@@ -233,7 +236,9 @@ test('a deploy fails if a new service answers worse than the one whose requests 
     const { failures } = plane.store.view((tx) => findStack(tx, 'old'))!;
     assert.equal(
       failures[0]?.message,
-      isKept ? `a request for ${label.split(':')[0]} got ${status}` : undefined,
+      isKept
+        ? `a request to ${label.split(':')[0]} got ${status} from the new version for 30s, and 200 from the old one`
+        : undefined,
     );
     assert.equal(world.table().at(-1)?.serviceName, isKept ? 'old_web' : 'old_api');
   }

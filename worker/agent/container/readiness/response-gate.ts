@@ -1,6 +1,7 @@
 import type { Clock } from '../../../../common/async/clock.ts';
 import { endsWithin } from '../../../../common/async/deadline.ts';
 import { Trigger } from '../../../../common/async/trigger.ts';
+import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import {
   ResponseCheck_Phase as Phase,
   type ResponseCheck,
@@ -9,19 +10,24 @@ import {
 import { withReason } from '../../../engine/failure-reason.ts';
 import type { Report } from '../../controller.ts';
 
-/** In timeouts of the check: well beyond the longest that a leader takes to decide. */
+/** In timeouts of the check. With the listen timeout, that is well beyond the longest that a leader takes to decide. */
 const HOLD_TIMEOUTS = 5;
 const HOLD_MARGIN_MS = 60_000;
 
 /** Carries out the leader's verdict on a task's responses. */
 export class ResponseGate {
   readonly #clock: Clock;
+  readonly #holdMs: number;
   readonly #changed = new Trigger();
   #check: ResponseCheck | undefined;
 
-  constructor(clock: Clock, check: ResponseCheck | undefined) {
+  constructor(clock: Clock, { responseCheck, listenWait }: Task) {
     this.#clock = clock;
-    this.#check = check;
+    this.#check = responseCheck;
+    this.#holdMs =
+      HOLD_TIMEOUTS * (responseCheck?.timeoutMs ?? 0) +
+      (listenWait?.timeoutMs ?? 0) +
+      HOLD_MARGIN_MS;
   }
 
   update(check: ResponseCheck | undefined): void {
@@ -36,9 +42,8 @@ export class ResponseGate {
   /** Resolves when the task may get requests, or if no leader decides. Rejects if it has failed. */
   async untilAdmitted(signal: AbortSignal, report: Report): Promise<void> {
     report('waiting for the check of its responses', { reason: TaskReason.AWAITING_RESPONSE });
-    const timeoutMs = HOLD_TIMEOUTS * (this.#check?.timeoutMs ?? 0) + HOLD_MARGIN_MS;
-    const decided = this.#until(() => this.#isAdmitted, signal);
-    await endsWithin(this.#clock, timeoutMs, decided, signal);
+    const decided = this.#until(() => !this.isHolding, signal);
+    await endsWithin(this.#clock, this.#holdMs, decided, signal);
   }
 
   /** Like `running`, but rejects when the task fails its check. */

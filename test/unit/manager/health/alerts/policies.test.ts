@@ -1,4 +1,5 @@
 // The findings and alerts of canaries and autoscaling.
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { withReplicas } from '../../../../../manager/model/services/autoscale.ts';
@@ -8,6 +9,7 @@ import {
   CanaryStatus_Phase as Phase,
   CanaryComparison_Verdict as Verdict,
 } from '../../../../../proto/gen/swarm/canary.ts';
+import { Endpoint } from '../../../../../proto/gen/swarm/objects.ts';
 import { Stack, Stack_State as StackState } from '../../../../../proto/gen/swarm/stacks.ts';
 import {
   TaskState,
@@ -38,7 +40,10 @@ function setCanary(
     canary: { tasks: 1, requests: 100, errors: 20 },
   };
   const end = phase === Phase.FAILED && { endedAt: now, results: [result] };
+  const previousSpec = world.store.view((tx) => tx.get('service', 'webid')?.spec);
   return world.patch('service', 'webid', {
+    previousSpec,
+    stableEndpoint: phase <= Phase.AWAITING_PROMOTION ? Endpoint.create() : undefined,
     canaryStatus: CanaryStatus.fromPartial({ id: 'c', phase, policy: { steps: [10] }, ...end }),
     updateStatus: UpdateStatus.fromPartial({ state, startedAt: now, completedAt: now }),
   });

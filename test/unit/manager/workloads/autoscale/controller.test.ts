@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CANARY_LABEL } from '../../../../../common/workloads/policies/labels.ts';
+import { isUpdatePaused } from '../../../../../manager/model/releases/facts.ts';
 import { routesOfHost } from '../../../../../manager/model/routes/hosts.ts';
 import { routeStatus } from '../../../../../manager/model/routes/status.ts';
 import { activeCanary } from '../../../../../manager/model/services/canary.ts';
-import { isUpdatePaused } from '../../../../../manager/model/services/update-config.ts';
 import { imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import { isRunning } from '../../../../../manager/model/tasks/tasks.ts';
 import {

@@ -4,6 +4,7 @@ import type { MemoryStore } from '../../../../../manager/store/memory-store.ts';
 import type { Commit, WriteTx } from '../../../../../manager/store/types.ts';
 import { Orchestrator } from '../../../../../manager/workloads/orchestrator/orchestrator.ts';
 import { TaskReaper } from '../../../../../manager/workloads/orchestrator/task-reaper.ts';
+import { withWrite } from '../../../../../manager/workloads/releases/write.ts';
 import { Cluster, Node, Service, type Task } from '../../../../../proto/gen/swarm/objects.ts';
 import {
   NodeSpec_Availability as Availability,
@@ -133,17 +134,17 @@ export class ClusterSim {
   }
 
   /** As the control API does it. */
-  async updateService(id: string, change: (spec: ServiceSpec) => ServiceSpec): Promise<void> {
+  async updateService(
+    id: string,
+    change: (spec: ServiceSpec) => ServiceSpec,
+    source: 'client' | 'rollback' = 'client',
+  ): Promise<void> {
     await this.store.update((tx) => {
       const service = tx.get('service', id) as Service;
-      tx.update('service', {
-        ...service,
-        spec: change(service.spec as ServiceSpec),
-        specVersion: service.meta?.version,
-        previousSpec: service.spec,
-        previousSpecVersion: service.specVersion,
-        updateStatus: undefined,
-      });
+      const spec = change(service.spec as ServiceSpec);
+      const write = { source, spec };
+      const context = { tx, write, now: this.clock.now(), random: seededRandom(1) };
+      tx.update('service', withWrite(context, service, { ...service, spec }));
     });
     await this.run(0);
   }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROGRESS_DEADLINE_MS } from '../../../../../manager/model/services/update-config.ts';
-import { nextLogicalTime } from '../../../../../manager/model/tasks/logical-time.ts';
 import type { ServiceSpec } from '../../../../../proto/gen/swarm/specs.ts';
 import {
   NodeState,
@@ -114,7 +113,7 @@ test('the delay comes between one slot and the next, and the monitor at the end'
   await sim.stop();
 });
 
-test('a failure pauses the update, and nothing more is touched', async () => {
+test('a failure pauses the update, and its slot gets the accepted release again', async () => {
   const sim = await running(4, { parallelism: 1 });
   await sim.updateService('s', withImage('bad'));
   await watch(sim, UpdateState.PAUSED);
@@ -123,7 +122,7 @@ test('a failure pauses the update, and nothing more is touched', async () => {
     /^update paused due to failure or early termination of task \w+$/,
   );
   await sim.run(60_000);
-  assert.deepEqual(images(sim), { good: 3 });
+  assert.deepEqual(images(sim), { good: 4 });
   assert.equal(stateOf(sim), UpdateState.PAUSED);
 
   await sim.updateService('s', withImage('better'));
@@ -202,16 +201,7 @@ test('failures that an update tolerated do not count against its rollback', asyn
   const sim = await running(3, update, { parallelism: 1 });
   await sim.updateService('s', withImage('bad'));
   await sim.run(2_000);
-  await sim.store.update((tx) => {
-    const service = tx.get('service', 's')!;
-    const logicalTime = nextLogicalTime(service, sim.tasks('s'), sim.clock.now());
-    tx.update('service', {
-      ...service,
-      spec: service.previousSpec,
-      specVersion: service.previousSpecVersion,
-      updateStatus: { state: UpdateState.ROLLBACK_STARTED, message: '', logicalTime },
-    });
-  });
+  await sim.updateService('s', withImage('good'), 'rollback');
   await sim.until(() => stateOf(sim) !== UpdateState.ROLLBACK_STARTED);
   assert.equal(sim.service('s').updateStatus?.message, 'rollback completed');
   await sim.stop();

@@ -1,7 +1,7 @@
 import { SAMPLE_PERIOD_MS } from '../../../../../common/workloads/samples/period.ts';
 import type { ProbeFailure, ProbeResponse } from '../../../../../manager/index.ts';
+import { isUpdating } from '../../../../../manager/model/releases/facts.ts';
 import { reportsResponses } from '../../../../../manager/model/routes/response-check.ts';
-import { isUpdating } from '../../../../../manager/model/services/update-config.ts';
 import { imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import { byAge, isRunnable, isRunning } from '../../../../../manager/model/tasks/tasks.ts';
 import { virtualHostOf } from '../../../../../manager/nodes/dispatcher/routes/virtual-host.ts';

@@ -4,39 +4,46 @@ import { dialPortsOf, routedPortsOf } from '../../../common/edge/routed-ports.ts
 import type { Route } from '../../../common/edge/routes/route.ts';
 import { type RouteTarget, targetKey, targetOf } from '../../../common/edge/routes/target.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
-import { openedPorts } from '../../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import {
+  type AcceptedAnswers,
+  Candidate_Check as Check,
+} from '../../../proto/gen/swarm/releases.ts';
 import { ResponseCheck_Phase as Phase } from '../../../proto/gen/swarm/types.ts';
-import { listenStatusOf } from '../../model/listen-wait.ts';
 import { isIngress } from '../../model/networks/networks.ts';
-import { isDown } from '../../model/nodes/nodes.ts';
+import { openCandidate } from '../../model/releases/facts.ts';
+import { recordOf, releasesOf } from '../../model/releases/record.ts';
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
+import { awaitsProbe, isUnproven, newResponseCheck } from '../../model/routes/response-check.ts';
 import { targetOfTask } from '../../model/routes/task-targets.ts';
-import { isDirty } from '../../model/services/dirty.ts';
-import { byAge, isRunnable, isRunning } from '../../model/tasks/tasks.ts';
+import { changesTasks, isOld } from '../../model/services/dirty.ts';
+import { runningTasks } from '../../model/serving.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Subject } from './probe.ts';
+import { type Answer, probeName } from './probe.ts';
 import type { Comparison } from './probe-check.ts';
-
-export function isOld(tx: ReadTx, service: Service, task: Task): boolean {
-  return isDirty(service, task, tx.get('node', task.nodeId));
-}
 
 /** A running task of the new version that has passed its check. */
 export function provenTask(tx: ReadTx, service: Service): Task | undefined {
+  if (awaitsProbe(service)) return undefined;
   return runningTasks(tx, service).find(
     (task) => task.responseCheck?.phase === Phase.PASSED && !isOld(tx, service, task),
   );
 }
 
-/** With a task of the previous version, and with a proven new one, whose answers are accepted. */
+/** With a task of the accepted release, and with a proven new one, whose answers are accepted. */
 export function taskComparisons(tx: ReadTx, service: Service, task: Task): Comparison[] {
-  const { previousSpec: spec, previousSpecVersion: specVersion } = service;
-  // The tasks of a failed release run too, and prove nothing.
-  const isAccepted = (one: Task) => !spec || !isOld(tx, { ...service, spec, specVersion }, one);
-  const olds = runningTasks(tx, service).filter(
-    (one) => isOld(tx, service, one) && isAccepted(one),
-  );
+  const { spec } = releasesOf(service).accepted;
+  // The tasks of a rejected release may run too, and excuse no candidate.
+  const isAccepted = (one: Task) => {
+    const restarted = spec?.task && { ...spec.task, forceUpdate: one.spec?.forceUpdate ?? 0 };
+    const own = spec && { ...spec, task: restarted, endpoint: one.endpoint?.spec };
+    return !isOld(tx, { ...service, spec: own, specVersion: undefined }, one);
+  };
+  const isControl = (one: Task) =>
+    openCandidate(service)?.check !== Check.JUDGE ||
+    (isAccepted(one) && (isOld(tx, service, one) || !changesTasks(spec, service.spec)));
+  const olds = runningTasks(tx, service).filter((one) => !isUnproven(one) && isControl(one));
   const old = olds.find(({ slot }) => slot === task.slot) ?? olds[0];
   const proven = provenTask(tx, service);
   const oldPorts = routedPortsOf((spec ?? service.spec)?.endpoint);
@@ -54,28 +61,14 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
 }
 
 /** One task, with each route's new target and with the one that its clients still get. */
-export function targetComparisons(tx: ReadTx, service: Service): Comparison[] {
-  const task = listeningTask(tx, service);
+export function targetComparisons(service: Service, task: Task): Comparison[] {
   const comparisons = probedRoutes(service).flatMap((route) => {
-    const [wanted, held] = [targetOf(route), task && targetOfTask({ route, service }, task)];
-    if (!task || !held || targetKey(held) === targetKey(wanted)) return [];
+    const [wanted, held] = [targetOf(route), targetOfTask({ route, service }, task)];
+    if (!held || targetKey(held) === targetKey(wanted)) return [];
     const control = subjectOf(task, route, held);
     return { route, subject: subjectOf(task, route, wanted), controls: control ? [control] : [] };
   });
   return comparisons.slice(0, ROUTE_LIMITS.probedRoutes.max);
-}
-
-/** A running task that the service's spec does not replace. */
-export function currentTask(tx: ReadTx, service: Service): Task | undefined {
-  return runningTasks(tx, service).find((task) => !isOld(tx, service, task));
-}
-
-/** Like `currentTask`, but one that has opened a port, unless its agent does not tell. */
-export function listeningTask(tx: ReadTx, service: Service): Task | undefined {
-  return runningTasks(tx, service).find((task) => {
-    const status = listenStatusOf(task);
-    return !isOld(tx, service, task) && (!status || openedPorts(status).length > 0);
-  });
 }
 
 /** One running task, as the route's clients reach it. */
@@ -85,15 +78,31 @@ export function servingSubject(tx: ReadTx, served: ServiceRoute): Subject | unde
     .find(Boolean);
 }
 
-function probedRoutes({ spec }: Service): Route[] {
-  return routesOf(spec).filter(({ port }) => port > 0);
+/** For the record: the release may be stopped or asleep when the next is checked. */
+export function storedAnswers(
+  service: Service,
+  known: ReadonlyMap<string, Answer>,
+): AcceptedAnswers {
+  const answers = probeNames(service).flatMap((route) => {
+    const answer = known.get(route);
+    return answer ? { route, grade: answer.grade, text: answer.text } : [];
+  });
+  return { answers };
 }
 
-function runningTasks(tx: ReadTx, { id }: Service): Task[] {
-  return tx
-    .find('task', { serviceId: id })
-    .filter((task) => isRunnable(task) && isRunning(task) && !isDown(tx.get('node', task.nodeId)))
-    .sort(byAge);
+/** A first or unchecked release, or a new route, has not been asked yet. */
+export function lacksAnswers(service: Service): boolean {
+  if (!newResponseCheck(service) || recordOf(service).candidate) return false;
+  const known = new Set(service.acceptedAnswers?.answers.map(({ route }) => route));
+  return probeNames(service).some((name) => !known.has(name));
+}
+
+function probeNames(service: Service): string[] {
+  return probedRoutes(service).slice(0, ROUTE_LIMITS.probedRoutes.max).map(probeName);
+}
+
+function probedRoutes({ spec }: Service): Route[] {
+  return routesOf(spec).filter(({ port }) => port > 0);
 }
 
 function subjectOf(task: Task, route: Route, target: RouteTarget | undefined): Subject | undefined {
