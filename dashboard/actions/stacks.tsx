@@ -36,6 +36,7 @@ function PlanPreview({ stack, load }: { stack: string; load: () => Promise<Stack
   const data = notableData(value);
   return (
     <>
+      {value.RollbackOf && <p>This restores revision {value.RollbackOf}.</p>}
       <StackDiff changes={value.Changes} stack={stack} />
       {data.length > 0 && (
         <ul aria-label="Data">

@@ -179,6 +179,9 @@ export const FEATURES: readonly Feature[] = [
   feature(RELEASES_FEATURE_LEVEL, 'managers', 'service', 'a route with check=', ({ spec }) =>
     Boolean(spec?.routing?.routes.some(({ checkPath }) => checkPath)),
   ),
+  feature(RELEASES_FEATURE_LEVEL, 'managers', 'stack', 'skipping the response check', ({ spec }) =>
+    Boolean(spec?.skipsResponseCheck),
+  ),
   ...Object.values(POLICY_FEATURES),
   feature(ROUTES_FEATURE_LEVEL, 'managers', 'routeConfig', 'the route configuration', () => true),
   feature(

@@ -32,14 +32,28 @@ export const startService = operation((tx, service, now) => {
   requireOperable(tx, service);
   const started = withStopped(tx, service, undefined, now);
   const { isExhausted } = healthOf(tx, started, { now, sinceIndex: 0 });
-  return isExhausted ? restarted(tx, started, now) : started;
+  return isExhausted && !wouldRollOutRejected(started) ? restarted(tx, started, now) : started;
 });
 
 export const restartService = operation((tx, service, now) => {
   requireOperable(tx, service);
-  refuseInCanary(service, 'restart');
+  requireRestartable(service);
   return restarted(tx, withStopped(tx, service, undefined, now), now);
 });
+
+export function requireRestartable(service: Service): void {
+  refuseInCanary(service, 'restart');
+  if (!wouldRollOutRejected(service)) return;
+  const name = nameOf(service.spec);
+  throw failedPrecondition(
+    `a restart of ${name} would roll out its rejected release`,
+    `First run "swarmctl stack deploy" with a fix, or undo that release with "swarmctl service rollback ${name}".`,
+  );
+}
+
+function wouldRollOutRejected(service: Service): boolean {
+  return isRejected(service) && !hasReplacedAll(service);
+}
 
 function operation(change: Change) {
   return async (context: ControlContext, { serviceId }: ServiceActionRequest): Promise<Empty> => {
@@ -57,12 +71,6 @@ function restarted(tx: ReadTx, service: Service, now: number): Service {
   const { spec, meta, cronStatus } = service;
   if (cronStatus || !spec) return service;
   if (isJob(service)) return { ...service, jobStatus: nextIteration(service, now) };
-  if (isRejected(service) && !hasReplacedAll(service)) {
-    throw failedPrecondition(
-      `a restart of ${nameOf(spec)} would roll out its rejected release`,
-      `First deploy a fix, or run "swarmctl service rollback ${nameOf(spec)}".`,
-    );
-  }
   const written = { spec: withForcedUpdate(spec), version: meta?.version };
   return advanced(tx, service, now, { kind: 'restart', written });
 }

@@ -1,9 +1,13 @@
 import type { StackMember } from '../../common/api/stacks/commands.ts';
 import type { StackDependency } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
+import { isSwarmError } from '../../common/base/errors.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
+import { Rollout_Kind as RolloutKind } from '../../proto/gen/swarm/releases.ts';
 import { StackDependency_Condition as Condition } from '../../proto/gen/swarm/stacks.ts';
 import { preStartOf } from '../admission/stack/pre-start.ts';
 import { healthOf } from '../model/health/convergence.ts';
+import { isRejected, rolloutOf } from '../model/releases/facts.ts';
 import { isSleeping } from '../model/services/autoscale.ts';
 import { activeCanary, stableVersionOf } from '../model/services/canary.ts';
 import { servingOf } from '../model/serving.ts';
@@ -11,6 +15,7 @@ import { isJob } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { declaredServices } from '../model/specs/stack-content.ts';
 import type { ReadTx } from '../store/types.ts';
+import { requireRestartable } from './lifecycle.ts';
 import { serviceKey } from './revisions.ts';
 import { statusOf } from './status.ts';
 
@@ -29,7 +34,9 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
       );
     // `stack start` and `stack run` must not wait for a promotion.
     const stable = activeCanary(service) ? stableVersionOf(service) : service;
-    const progress = healthOf(tx, stable, { now, sinceIndex });
+    // Nor do they fail for a release that was rejected earlier.
+    const ignoresUpdate = isRejected(service) && rolloutOf(service)?.kind !== RolloutKind.RESTART;
+    const progress = healthOf(tx, stable, { now, sinceIndex, ignoresUpdate });
     members.push({
       ...statusOf(tx, name, { key, progress }),
       ID: service.id,
@@ -46,8 +53,19 @@ export function* stackMembers(tx: ReadTx, stack: string, now: number): Steps<Sta
       Unplaced: progress.isUnplaced ?? false,
       ...(isSleeping(service) && { Sleeping: true }),
       OnDemand: service.stopped?.isOnDemand ?? false,
+      ...restartRefusal(service),
     });
     yield;
   }
   return members.sort((a, b) => (a.Key < b.Key ? -1 : 1));
+}
+
+function restartRefusal(service: Service): Pick<StackMember, 'RestartRefusal'> {
+  try {
+    requireRestartable(service);
+    return {};
+  } catch (error) {
+    if (!isSwarmError(error)) throw error;
+    return { RestartRefusal: [error.message, error.hint].filter(Boolean).join('. ') };
+  }
 }

@@ -60,6 +60,8 @@ export interface RevisionRequest {
   readonly spec: StackSpec;
   readonly plan: StackPlan;
   readonly rollbackOf?: number;
+  /** What a rollback does not restore. */
+  readonly message?: string;
   /** Of the deploy that an automatic rollback undoes. */
   readonly failures?: readonly StackFailure[];
 }
@@ -133,6 +135,7 @@ export async function commitRevision(
       number: next,
       createdAt: now(context),
       rollbackOf,
+      message: request.message ?? '',
       parts: parts.length,
       ...(!rollbackOf && plan.content.entries.some(deploysOnDemand) && { isOnDemand: true }),
     });
@@ -179,6 +182,7 @@ function* rehearsal(
     ...context,
     stack: nameOf(spec),
     revisionId: 'draft',
+    skipsResponseCheck: spec.skipsResponseCheck,
     isRollback,
     policy: RolloutPolicy.of(spec, plan.content, { isRollback, failedRevisionId: failed?.id }),
   };

@@ -1,6 +1,7 @@
 import type { Steps } from '../../common/async/time-slices.ts';
 import { TimeSlices } from '../../common/async/time-slices.ts';
 import { conflict, failedPrecondition, type SwarmError } from '../../common/base/errors.ts';
+import { truncatedList } from '../../common/base/text.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import type {
@@ -42,13 +43,15 @@ import {
 } from './new-revision.ts';
 import { refuseReplaced } from './ownership.ts';
 import { isCoveredBy, isEmpty, planDeploy, planRollback } from './plan/plan.ts';
+import { restorableEntries, targetWarnings } from './plan/rollback-releases.ts';
 import type { PlanContext } from './plan-context.ts';
 import { authorizePlan } from './policy/requests.ts';
 import { orphansOf, rollbackTarget, stackState } from './revisions.ts';
+import { DEFAULT_TIMEOUT_SECONDS } from './rollout/tracker.ts';
 import { stackCertificateWarnings } from './routes.ts';
 import { checkedModel } from './validate.ts';
 
-const DEFAULT_TIMEOUT_SECONDS = 300;
+const EXCEPTIONS_STORED = 5;
 /** The recorded result of a request that stored no revision. Otherwise it is the revision's number. */
 const NO_REVISION = 'none';
 
@@ -60,13 +63,13 @@ export function deployStack(
   context: StackContext,
   sent: DeployStackRequest,
 ): Promise<StackPlanResponse> {
-  const { name, options } = sent;
+  const { name, options, skipsResponseCheck } = sent;
   return planOnce(context, name, async (stack) => {
     const slices = new TimeSlices(context, 'stacks: plan');
     const request = { ...sent, model: await slices.run(checkedModel(sent)) };
     await context.authorizeScan?.();
     refuseConflict(name, stack, options);
-    const planning = planContext(context, name, false);
+    const planning = { ...planContext(context, name, false), skipsResponseCheck };
     const previous = stack && contentOf(planning.tx, stack.revisions.at(-1));
     const planned = await slices.run(planDeploy(planning, request, previous));
     const unverified = await slices.run(checkExternalVolumes(planning, request));
@@ -74,12 +77,16 @@ export function deployStack(
     const spec = {
       ...specOf(name, options),
       rollsBackOnFailure: sent.rollbackOnFailure,
+      ...(skipsResponseCheck && { skipsResponseCheck }),
       caller: policyCaller(context),
     };
     const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
     if (stack && isUnderWay(stack)) {
       if (sent.force || options?.dryRun) return submit(context, stack, { spec, plan }, options);
       if (!isCovered || stack.state !== State.DEPLOYING) throw busy(stack);
+      // The services that the rollout has written must be written again.
+      if (skipsResponseCheck && !stack.spec?.skipsResponseCheck)
+        return submit(context, stack, { spec, plan }, options);
       const warning = `the same deploy is already under way as revision ${revisionOf(stack)}`;
       return { ...unchanged(stack), warnings: [warning] };
     }
@@ -133,12 +140,26 @@ export async function startRollback(
   const content = contentOf(planning.tx, target);
   for (const entry of content.entries)
     refuseReplaced(planning.tx, name, target.id, serviceOf(entry));
-  const steps = planRollback(planning, content, orphansOf(planning.tx, stack, target), init.kind);
-  const plan = await new TimeSlices(context, 'stacks: plan').run(steps);
+  const slices = new TimeSlices(context, 'stacks: plan');
+  const request = {
+    stack,
+    target,
+    isAutomatic: init.kind === 'automatic',
+    isNamed: init.revision !== undefined,
+  };
+  const { entries, spared, exceptions } = await slices.run(restorableEntries(planning.tx, request));
+  const orphans = orphansOf(planning.tx, stack, target);
+  const planned = await slices.run(
+    planRollback(planning, { ...content, entries }, { orphans, spared }, init.kind),
+  );
+  const warnings = await slices.run(targetWarnings(planning.tx, request, planned.content));
+  const plan = { ...planned, warnings: [...exceptions, ...warnings, ...planned.warnings] };
+  const spec = { ...specOf(name, options), caller };
+  const message = truncatedList(exceptions, EXCEPTIONS_STORED);
   return submit(
     context,
     stack,
-    { spec: { ...specOf(name, options), caller }, plan, rollbackOf: target.number, failures },
+    { spec, plan, rollbackOf: target.number, failures, message },
     options,
   );
 }
@@ -182,7 +203,14 @@ function planOnce(
     const revision = Number(earlier);
     const stored = stack?.revisions.find(({ number }) => number === revision);
     const { changes } = store.view((tx) => contentOf(tx, stored));
-    return { baseRevision: revision - 1, revision, changes, data: [], warnings: [] };
+    return {
+      baseRevision: revision - 1,
+      revision,
+      changes,
+      data: [],
+      warnings: [],
+      ...(stored?.rollbackOf && { rollbackOf: stored.rollbackOf }),
+    };
   });
 }
 
@@ -206,6 +234,7 @@ async function submit(
     baseRevision,
     revision,
     changes: content.changes,
+    ...(request.rollbackOf && { rollbackOf: request.rollbackOf }),
     data,
     warnings: [...warnings, ...rehearsed],
   };

@@ -6,6 +6,7 @@ export interface PlanContext {
   readonly now: number;
   /** A rollback runs neither pre-start steps nor existing jobs. */
   readonly isRollback: boolean;
+  readonly skipsResponseCheck?: boolean | undefined;
   /** All managers have feature level 3. */
   readonly hasVolumeRecords: boolean;
 }

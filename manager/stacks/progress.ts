@@ -10,16 +10,20 @@ import {
   type Stack,
   type StackDependency,
   type StackEntry,
+  Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
+import { TaskReason } from '../../proto/gen/swarm/types.ts';
 import { preStartRun } from '../admission/stack/pre-start.ts';
 import { findByName } from '../admission/stack/specs.ts';
 import { type Health, healthOf } from '../model/health/convergence.ts';
 import { isDown } from '../model/nodes/nodes.ts';
+import { isRejected, openCandidate, rolloutOf } from '../model/releases/facts.ts';
 import { isAnswered } from '../model/routes/handovers.ts';
 import { claimOf, routesOf } from '../model/routes/hosts.ts';
 import { isJob, replicasOf } from '../model/specs/modes.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { serviceOf } from '../model/specs/stack-content.ts';
+import { reasonOf } from '../model/tasks/reason.ts';
 import { hasEnded, isRunnable, mayBeRunning } from '../model/tasks/tasks.ts';
 import type { ReadTx } from '../store/types.ts';
 import {
@@ -42,6 +46,8 @@ export interface Progress extends Omit<Health, 'state'> {
   readonly serviceId?: string;
   /** The rollout has yet to write the service. */
   readonly isPending?: boolean;
+  /** Its new release may yet be rejected. */
+  readonly isUndecided?: boolean;
   /** The write that is due now. */
   readonly step?: Step;
 }
@@ -58,6 +64,7 @@ export interface ProgressContext {
 type Next = Omit<Progress, 'upToDate' | 'desired'>;
 
 const NONE = { upToDate: 0, desired: 0 };
+const SKIP_REMEDY = 'if that answer is intended, deploy with --skip-response-check';
 
 export function assess(context: ProgressContext, entry: StackEntry): Progress {
   const { tx, stack, now } = context;
@@ -78,8 +85,9 @@ export function assess(context: ProgressContext, entry: StackEntry): Progress {
   if (writes && service.stackStamp?.isSuperseded)
     return { ...NONE, serviceId, state: 'failed', message: 'another update replaced its canary' };
   const sinceIndex = rolloutIndex(stack);
-  const health = healthOf(tx, service, { now, sinceIndex, wasWritten: writes });
-  const wasCreated = writes && !service.previousSpec;
+  const wasWritten = writes || (stack.state === State.DEPLOYING && isRejected(service));
+  const health = withRemedy(tx, service, healthOf(tx, service, { now, sinceIndex, wasWritten }));
+  const wasCreated = writes && !service.specVersion?.index;
   if (revision?.rollbackOf && !stack.spec?.verifiesOnly && isJob(service) && !wasCreated) {
     return { ...NONE, serviceId, state: 'ready', hasCompleted: true };
   }
@@ -88,7 +96,17 @@ export function assess(context: ProgressContext, entry: StackEntry): Progress {
     return { ...health, serviceId, state: 'waiting', message: blocker, isUnplaced: false };
   }
   const isProbed = health.state === 'ready' && writes && !revision?.rollbackOf;
-  return { ...health, serviceId, ...(isProbed && handoverProgress(tx, service, now)) };
+  const isUndecided = health.state === 'updating' && openCandidate(service) !== undefined;
+  return { ...health, serviceId, isUndecided, ...(isProbed && handoverProgress(tx, service, now)) };
+}
+
+function withRemedy(tx: ReadTx, service: Service, health: Health): Health {
+  if (health.state !== 'failed') return health;
+  const task = tx.get('task', health.failedTask ?? '');
+  const isByAnswer = task
+    ? reasonOf(task) === TaskReason.BAD_RESPONSES
+    : rolloutOf(service)?.failure?.answer;
+  return isByAnswer ? { ...health, message: `${health.message}; ${SKIP_REMEDY}` } : health;
 }
 
 /** A service that has been given another's requests is ready once it answers them. */
@@ -96,7 +114,7 @@ function handoverProgress(tx: ReadTx, service: Service, now: number): Next | und
   for (const route of routesOf(service.spec)) {
     const { hasStandIn, handoverFailure } = claimOf({ route, service });
     if (!hasStandIn) continue;
-    if (handoverFailure) return { state: 'failed', message: handoverFailure };
+    if (handoverFailure) return { state: 'failed', message: `${handoverFailure}; ${SKIP_REMEDY}` };
     if (isAnswered(tx, { route, service }, now))
       return { state: 'updating', message: `waiting for it to answer ${routeName(route)}` };
   }
@@ -140,6 +158,7 @@ function unmet({ condition, isOptional }: StackDependency, progress: Progress): 
   const { state, hasStarted, hasCompleted, isHealthy } = progress;
   if (state === 'failed' && isOptional) return undefined;
   if (condition === Condition.COMPLETED) return hasCompleted ? undefined : 'complete';
+  if (progress.isUndecided) return 'finish its update';
   if (state === 'ready' || isHealthy) return undefined;
   if (condition === Condition.HEALTHY) return 'be healthy';
   return hasStarted && state !== 'failed' ? undefined : 'start';

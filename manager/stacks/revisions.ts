@@ -156,6 +156,6 @@ export function filesOf({ spec, preStart }: StackService): string[] {
   return [...mounted, ...routeSecretsOf(spec).map(({ name }) => fileKey('secret', name))];
 }
 
-function isSuccessful({ state }: StackRevision): boolean {
+export function isSuccessful({ state }: StackRevision): boolean {
   return state === RevisionState.DEPLOYED;
 }

@@ -1,6 +1,7 @@
 import type { StackObject, StackServiceStatus } from '../../common/api/stacks/stack.ts';
 import type { Steps } from '../../common/async/time-slices.ts';
 import { sidecarsIn } from '../../common/workloads/tasks/containers.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
 import {
   StackEntry_Action as Action,
   type Stack,
@@ -10,12 +11,14 @@ import {
 import { preStartOf } from '../admission/stack/pre-start.ts';
 import { findByName } from '../admission/stack/specs.ts';
 import { healthOf } from '../model/health/convergence.ts';
+import { recordOf } from '../model/releases/record.ts';
 import { activeCanary } from '../model/services/canary.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { contentOf, findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
+import { isAcceptedSince } from '../workloads/releases/revisions.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
 import { keyOf, serviceKey, stackState } from './revisions.ts';
@@ -132,12 +135,26 @@ export function statusOf(tx: ReadTx, name: string, { key, progress }: Row): Stac
     State: service?.stopped && state === 'ready' ? stopState(tx, service.id) : state,
     ...(message ? { Message: message } : {}),
     ...(warning ? { Warning: warning } : {}),
+    ...(service && checkResults(tx, service)),
     UpToDate: upToDate,
     Desired: desired,
     ...(failedTask ? { FailedTask: failedTask } : {}),
     ...(canary ? { CanaryID: canary.id } : {}),
     ...(sidecars.length > 0 ? { Sidecars: sidecars } : {}),
   };
+}
+
+function checkResults(
+  tx: ReadTx,
+  service: Service,
+): Pick<StackServiceStatus, 'ExposedAnswer' | 'CheckWarning'> {
+  const { accepted, candidate } = recordOf(service);
+  if (candidate?.isExposed && candidate.doubt) return { ExposedAnswer: candidate.doubt };
+  const { warning } = candidate ?? accepted ?? {};
+  const revision = warning && findStack(tx, stackOf('service', service) ?? '')?.revisions.at(-1);
+  return revision && (candidate || isAcceptedSince(accepted, revision))
+    ? { CheckWarning: warning }
+    : {};
 }
 
 /** A task on a node that is down counts as stopped. */

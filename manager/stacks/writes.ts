@@ -31,6 +31,7 @@ import { putService } from '../workloads/services/operations.ts';
 import { withStopped } from '../workloads/services/stopped.ts';
 import type { FileWrite } from './files.ts';
 import { findOwned, refuseReplaced } from './ownership.ts';
+import { changesCheck } from './plan/plan-service.ts';
 import { withoutEntryRoutes } from './plan/taken-routes.ts';
 import type { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
@@ -40,6 +41,7 @@ export interface RolloutContext extends WriteContext {
   readonly stack: string;
   readonly revisionId: string;
   readonly isRollback: boolean;
+  readonly skipsResponseCheck: boolean | undefined;
   readonly policy: RolloutPolicy | undefined;
 }
 
@@ -115,6 +117,7 @@ export function writeStep(
     !restarts &&
     isSameSpec(before, spec) &&
     !isUpdatePaused(current) &&
+    !changesCheck(context, current) &&
     (activeCanary(current) || !openCandidate(current));
   if (isSame && activeCanary(current)) tx.update('service', { ...current, stackStamp: stamp });
   else if (isSame) {
@@ -219,6 +222,7 @@ function writeService(
     caller: context.policy?.caller,
     admission: entry.admission,
     isStackRollback: context.isRollback,
+    skipsResponseCheck: context.skipsResponseCheck,
     skipsCanary: current?.stackStamp?.revisionId === context.revisionId,
   });
   const written = requireObject(tx, 'service', id);

@@ -23,6 +23,8 @@ export interface StackMember extends StackServiceStatus {
   readonly Sleeping?: boolean;
   /** Deployed only for one-off jobs. */
   readonly OnDemand: boolean;
+  /** Why it cannot be restarted now. Since 0.5.0. */
+  readonly RestartRefusal?: string;
 }
 
 /** The body of `POST /services/{id}/run`. Absent fields keep the service's values. */

@@ -105,6 +105,8 @@ export interface StackDeployRequest extends StackApplyOptions {
   readonly RollbackOnFailure?: boolean;
   /** Routes that other services have pass to this stack once it is deployed. */
   readonly TakeRoutes?: boolean;
+  /** Judge no release or handover of this deploy by its HTTP responses. Since 0.5.0. */
+  readonly SkipResponseCheck?: boolean;
   /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
   readonly Force?: boolean;
 }
@@ -131,6 +133,8 @@ export interface StackPlan {
   readonly BaseRevision: number;
   /** The revision that applies the plan; `BaseRevision` for a dry run and when nothing changes. */
   readonly Revision: number;
+  /** The revision that a rollback restores. Since 0.5.0. */
+  readonly RollbackOf?: number;
   /** In the order of application. Unchanged objects are not listed. */
   readonly Changes: readonly StackChange[];
   /** Absent without writable mounts, below feature level 3, and if the request joined an earlier one. */
@@ -238,6 +242,10 @@ export interface StackServiceStatus {
   readonly Message?: string;
   /** Why a task of a ready service does not answer on a published port. */
   readonly Warning?: string;
+  /** The wrong answer that clients get from its new release, which is still being checked. Since 0.5.0. */
+  readonly ExposedAnswer?: string;
+  /** The warning with which this revision's release passed its response check. Since 0.5.0. */
+  readonly CheckWarning?: string;
   /** Running tasks that have the wanted spec. */
   readonly UpToDate: number;
   readonly Desired: number;

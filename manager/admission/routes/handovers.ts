@@ -1,3 +1,4 @@
+import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import { shellWord } from '../../../common/base/text.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/edge/routes/route.ts';
@@ -15,6 +16,7 @@ import {
 } from '../../model/routes/handovers.ts';
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
+import { changesRelease } from '../../model/routes/task-targets.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requireLevel } from '../feature-gate.ts';
@@ -25,6 +27,8 @@ export interface Taking {
   readonly awaitsDeploy: boolean;
   /** False for a rollback, which restores what was accepted. */
   readonly isProbed: boolean;
+  /** Also ends the probes of the handovers that earlier writes began. */
+  readonly skipsResponseCheck?: boolean | undefined;
 }
 
 export function requireHandovers(tx: ReadTx): void {
@@ -36,13 +40,14 @@ export function requireHandovers(tx: ReadTx): void {
 export function withWaitingClaims(
   tx: WriteTx,
   service: Service,
-  { takes, awaitsDeploy, isProbed }: Taking,
+  { takes, awaitsDeploy, isProbed, skipsResponseCheck }: Taking,
   now: number,
 ): Service {
   if (!service.routeClaims) return service;
-  const known = new Set(routesOf(tx.get('service', service.id)?.spec).map(routeName));
+  const stored = tx.get('service', service.id)?.spec;
+  const known = new Set(routesOf(stored).map(routeName));
   const routes = new Map(routesOf(service.spec).map((route) => [routeName(route), route]));
-  const claims = claimsOf(service).map((claim): RouteClaim => {
+  const marked = claimsOf(service).map((claim): RouteClaim => {
     const route = routes.get(claim.route);
     // The new spec may be the remedy.
     if (claim.handoverFailure) return { ...claim, handoverFailure: undefined };
@@ -60,6 +65,15 @@ export function withWaitingClaims(
       (isUnproven || isUnready) && supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
     return hasStandIn ? { ...claim, hasStandIn } : claim;
   });
+  const claims = marked.map(({ skipsProbe, ...claim }): RouteClaim => {
+    const skips = known.has(claim.route)
+      ? skipsResponseCheck || (skipsProbe && !changesRelease(stored, service.spec))
+      : !isProbed;
+    return skips && isWaiting(claim) && supportsLevel(tx, RELEASES_FEATURE_LEVEL)
+      ? { ...claim, skipsProbe: true }
+      : claim;
+  });
+  if (claims.some(({ skipsProbe }) => skipsProbe)) raiseRequiredLevel(tx, RELEASES_FEATURE_LEVEL);
   if (claims.some(isWaiting)) raiseRequiredLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL);
   return { ...service, routeClaims: { ...service.routeClaims, claims } };
 }

@@ -75,6 +75,7 @@ export function takingOf(write: ServiceWrite): Taking {
     takes: (name) => (source === 'client' ? takesRoutes === true : planned.has(name)),
     awaitsDeploy: source === 'stack',
     isProbed: !isRollback(write) && !write.skipsResponseCheck,
+    skipsResponseCheck: write.skipsResponseCheck,
   };
 }
 

@@ -62,10 +62,11 @@ export function passRoutes(
   const checked = new Set(routes.map(routeName));
   for (const route of dueRoutes(tx, service, now).routes) {
     if (!checked.has(routeName(route))) continue;
-    const { isTaking, hasStandIn, awaitsDeploy, handoverFailure, former, ...claim } = claimOf({
-      route,
-      service,
-    });
+    const { isTaking, hasStandIn, awaitsDeploy, handoverFailure, skipsProbe, former, ...claim } =
+      claimOf({
+        route,
+        service,
+      });
     const holders = claimsOfRoute(tx, route)
       .filter((other) => isTaking && claimOf(other).rank < claim.rank)
       .map((other) => other.service);

@@ -10,10 +10,17 @@ import {
 import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { acceptsTasks } from '../nodes/nodes.ts';
-import { isRejected, isUpdatePaused, isUpdating, rolloutOf } from '../releases/facts.ts';
+import {
+  isRejected,
+  isUpdatePaused,
+  isUpdating,
+  openCandidate,
+  rolloutOf,
+} from '../releases/facts.ts';
+import { awaitsProbe, isUnproven, judgesResponses, probeLimits } from '../routes/response-check.ts';
 import { awakeMin, isSleeping } from '../services/autoscale.ts';
 import { activeCanary, rejectedCanary } from '../services/canary.ts';
-import { isDirty } from '../services/dirty.ts';
+import { isOld } from '../services/dirty.ts';
 import { awaitedJobs } from '../services/job-exclusion.ts';
 import { jobOutcome, latestIteration } from '../services/jobs.ts';
 import { slotKey } from '../services/slots.ts';
@@ -57,6 +64,8 @@ export interface Health {
   readonly isUnplaced?: boolean;
   /** Set during a canary. Once that is `running`, only its own deadlines apply. */
   readonly canary?: 'starting' | 'running';
+  /** How long the listen wait and the response check of a started task may take. */
+  readonly checkTimeMs?: number;
   /** The wall-clock time at which the state changes without a commit. */
   readonly changesAt?: number;
 }
@@ -67,6 +76,8 @@ export interface HealthOptions {
   readonly sinceIndex: number;
   /** The rollout updated the service, so a rollback by the orchestrator is its failure. */
   readonly wasWritten?: boolean;
+  /** Tasks of any release count, and a paused update is no failure. */
+  readonly ignoresUpdate?: boolean;
 }
 
 export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
@@ -76,7 +87,7 @@ export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): 
   if (service.cronStatus)
     return { state: 'ready', message: 'scheduled', upToDate: 0, desired: 0, hasCompleted: true };
   const tasks = tx.find('task', { serviceId: service.id }).toSorted(byAge);
-  const canary = canaryHealth(service, tasks, options);
+  const canary = !options.ignoresUpdate && canaryHealth(service, tasks, options);
   if (canary) return canary;
   return isJob(service)
     ? jobHealth(tx, service, tasks, options)
@@ -141,7 +152,7 @@ function serviceHealth(
   options: HealthOptions,
 ): Health {
   const isCurrent = (task: Task) =>
-    task.desiredState !== TaskState.REMOVE && !isDirty(service, task, tx.get('node', task.nodeId));
+    task.desiredState !== TaskState.REMOVE && (options.ignoresUpdate || !isOld(tx, service, task));
   const surplus = unschedulableSurplus(service, tasks);
   const current = tasks.filter((task) => isCurrent(task) && !surplus.has(task.slot));
   const { desired: replicas, slots } = slotsOf(tx, service, current);
@@ -157,20 +168,13 @@ function serviceHealth(
     desired,
     hasStarted: current.some(hasStarted),
   };
-  const { kind, state, message: status } = rolloutOf(service) ?? {};
-  const isRollback = kind === RolloutKind.ROLLBACK;
-  // A quick rollback may complete before the rollout sees it start.
-  const message = isRollback && state === RolloutState.DONE ? 'update rolled back' : status;
-  const updateFailure = () => {
-    const task = tasks.findLast(endedByItself);
-    const cause =
-      task && !message?.includes(exitOf(task)) ? `${message}: ${exitOf(task)}` : message;
-    return { ...counts, state: 'failed' as const, message: cause, failedTask: task?.id };
-  };
-  if (options.wasWritten && (isRollback || isRejected(service))) return updateFailure();
+  const isRollback = rolloutOf(service)?.kind === RolloutKind.ROLLBACK;
+  if (options.wasWritten && (isRollback || isRejected(service)))
+    return { ...counts, ...updateFailure(service, tasks) };
 
   const hasOldTasks = tasks.some((task) => isRunnable(task) && !isCurrent(task));
-  const isUp = running.length + completed.length >= desired && !hasOldTasks && !isUpdating(service);
+  const isProbed = running.length > 0 && awaitsProbe(service) && judgesResponses(tx);
+  const isUp = counts.upToDate >= desired && !hasOldTasks && !isUpdating(service) && !isProbed;
   const changesAt = stableAt(stablePeriodMs(service, current), running, options.now);
   if (isUp && changesAt === undefined) {
     const split = splitData(tx, running);
@@ -194,7 +198,8 @@ function serviceHealth(
       isHealthy: hasHealthChecks(service),
     };
   }
-  if (isUpdatePaused(service)) return updateFailure();
+  if (isUpdatePaused(service) && !options.ignoresUpdate)
+    return { ...counts, ...updateFailure(service, tasks) };
   const dead = slots
     .find((slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) !== TaskState.COMPLETE)
     ?.at(-1);
@@ -208,7 +213,35 @@ function serviceHealth(
     };
   }
   const down = slots.filter((slot) => !slot.some((task) => isRunnable(task) && isRunning(task)));
-  return { ...counts, ...(crashLoop(down, options) ?? waitingFor(tx, current)) };
+  const doubt = openCandidate(service)?.doubt;
+  const waiting = { ...waitingFor(tx, current), ...(doubt && { message: doubt }) };
+  return {
+    ...counts,
+    checkTimeMs: checkTimeMs(service, current),
+    ...(crashLoop(down, options) ?? waiting),
+  };
+}
+
+function updateFailure(
+  service: Service,
+  tasks: readonly Task[],
+): Pick<Health, 'state' | 'message' | 'failedTask'> {
+  const { kind, state, message: status = '', failure } = rolloutOf(service) ?? {};
+  // A quick rollback may complete before the rollout sees it start.
+  let message =
+    kind === RolloutKind.ROLLBACK && state === RolloutState.DONE ? 'update rolled back' : status;
+  const task = failure?.answer ? undefined : tasks.findLast(endedByItself);
+  const cause = task ? exitOf(task) : failure?.answer;
+  if (cause && !message.includes(cause)) message += `: ${cause}`;
+  if (failure?.loss && !message.includes(failure.loss)) message += `; ${failure.loss}`;
+  return { state: 'failed', message, failedTask: task?.id };
+}
+
+function checkTimeMs(service: Service, tasks: readonly Task[]): number {
+  const timeOf = (task: Task) =>
+    (task.listenWait?.timeoutMs ?? 0) +
+    (isUnproven(task) || awaitsProbe(service) ? probeLimits(service, task).starting : 0);
+  return tasks.filter(hasStarted).reduce((longest, task) => Math.max(longest, timeOf(task)), 0);
 }
 
 /** Slots beyond `min` that the autoscaler wants and no node takes. They must not fail a deploy. */

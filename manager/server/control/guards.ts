@@ -69,6 +69,8 @@ export function changedService(tx: ReadTx, request: UpdateServiceRequest): void 
 }
 
 export function deploy(tx: ReadTx, request: DeployStackRequest): void {
+  if (request.skipsResponseCheck)
+    checkSpec(tx, 'stack', '', { spec: { skipsResponseCheck: true } });
   if (request.takesRoutes) requireHandovers(tx);
   since(request.model?.services.some(({ isOnDemand }) => isOnDemand) ? 3 : 2)(tx, request);
   for (const { spec } of request.model?.services ?? []) checkLabels(tx, spec);

@@ -9,6 +9,7 @@ import { type Mount, Mount_MountType, type ServiceSpec } from '../../../proto/ge
 import type { StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
 import { isUpdating } from '../../model/releases/facts.ts';
+import { releasesOf } from '../../model/releases/record.ts';
 import { jobOutcome } from '../../model/services/jobs.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { qualifiedNames } from '../../model/specs/sidecars.ts';
@@ -59,10 +60,10 @@ export function heldData(tx: ReadTx, service: Service): Set<string> {
   return new Set([
     ...(hasFinished ? [] : writtenData(service.spec)),
     // The orchestrator rolls a failed update back.
-    ...(isUpdating(service) ? writtenData(service.previousSpec) : []),
+    ...(isUpdating(service) ? writtenData(releasesOf(service).accepted.spec) : []),
     ...tasks.flatMap(taskData),
     ...slotData(service.spec),
-    ...(isUpdating(service) ? slotData(service.previousSpec) : []),
+    ...(isUpdating(service) ? slotData(releasesOf(service).accepted.spec) : []),
     ...tasks.flatMap(({ spec: task }) =>
       task?.sidecars && service.spec ? slotData({ ...service.spec, task }) : [],
     ),

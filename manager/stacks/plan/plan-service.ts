@@ -1,8 +1,10 @@
+import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { isIngressPort, mayConflict } from '../../../common/edge/published-ports.ts';
 import { ROUTES_LABEL } from '../../../common/edge/routes/route.ts';
 import { hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../../../common/workloads/policies/labels.ts';
 import { type Service, Task } from '../../../proto/gen/swarm/objects.ts';
+import { Candidate_Check as Check } from '../../../proto/gen/swarm/releases.ts';
 import { LiteralLabels, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
@@ -12,7 +14,10 @@ import {
 import { preStartName, preStartRun } from '../../admission/stack/pre-start.ts';
 import { byId, byName, isSameSpec, mergedSpec } from '../../admission/stack/specs.ts';
 import { healthOf } from '../../model/health/convergence.ts';
+import { supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { isRejected, isUpdatePaused, openCandidate } from '../../model/releases/facts.ts';
+import { recordOf } from '../../model/releases/record.ts';
+import { claimsOf, isWaiting } from '../../model/routes/handovers.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { isDirty, withForcedUpdate } from '../../model/services/dirty.ts';
 import { isJob } from '../../model/specs/modes.ts';
@@ -61,6 +66,12 @@ export function planService(
     ...wanted,
     action: action === Action.NONE && isStampStale ? Action.WRITE : action,
     runsPreStart,
+    followsBarrier:
+      (!isRollback &&
+        current &&
+        recordOf(current).barrier &&
+        supportsLevel(tx, RELEASES_FEATURE_LEVEL)) ||
+      undefined,
     ...(current && change?.action === 'replace' && replacing(wanted, current)),
   };
   const steps = runsPreStart ? (wanted.service?.preStart ?? []) : [];
@@ -160,11 +171,12 @@ function planExisting(
 }
 
 function planUpdate(
-  { tx, now, isRollback }: PlanContext,
+  context: PlanContext,
   { service, replacedIds }: StackEntry,
   current: Service,
   mustRestart: boolean,
 ): { action: Action; change?: StackChange } {
+  const { tx, now, isRollback } = context;
   const before = byName(tx, current.spec as ServiceSpec);
   const merged = service ? mergedSpec(service, before) : before;
   const change = (action: string, after: ServiceSpec, restarts: boolean) => ({
@@ -209,9 +221,22 @@ function planUpdate(
   // The deploy adopts a canary of the same spec, so that it fails if the canary does.
   const resumes =
     isRejected(current) ||
+    changesCheck(context, current) ||
     ((isUpdatePaused(current) || openCandidate(current)) && state !== 'ready');
   if (isSameSpec(before, merged) && !resumes) return { action: Action.NONE };
   return { action: Action.WRITE, change: change('update', merged, isReplacing) };
+}
+
+/** A write of the same spec would skip an open response check, or retry a failed handover. */
+export function changesCheck(
+  { isRollback, skipsResponseCheck }: Pick<PlanContext, 'isRollback' | 'skipsResponseCheck'>,
+  service: Service,
+): boolean {
+  const probed = claimsOf(service).filter((claim) => isWaiting(claim) && !claim.skipsProbe);
+  if (skipsResponseCheck) return probed.length > 0 || openCandidate(service)?.check === Check.JUDGE;
+  return (
+    !isRollback && probed.some(({ hasStandIn, handoverFailure }) => hasStandIn && handoverFailure)
+  );
 }
 
 /** The orchestrator's verdict on the current tasks; for a service without any, on one that it would have. */

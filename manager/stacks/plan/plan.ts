@@ -21,10 +21,11 @@ import { byName, findByName, mapFiles, withResolvedImage } from '../../admission
 import { foreignWarnings } from '../../model/foreign-references.ts';
 import { reservedPortWarnings } from '../../model/networks/reserved-ports.ts';
 import { supportsLevel } from '../../model/nodes/cluster-level.ts';
+import { isRejected } from '../../model/releases/facts.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { stableVersionOf } from '../../model/services/canary.ts';
 import { scheduleWarnings } from '../../model/specs/cron-day-rule.ts';
-import { containerNamed, mapContainers, qualifiedNames } from '../../model/specs/sidecars.ts';
+import { mapContainers, qualifiedNames } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { serviceOf } from '../../model/specs/stack-content.ts';
 import type { FileKind } from '../../store/types.ts';
@@ -43,10 +44,12 @@ import {
 import { withPlannedRoutes } from '../routes.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';
+import { withCurrentLogins } from './logins.ts';
 import { compareNetworks } from './networks.ts';
 import { dependenciesFirst } from './order.ts';
 import { changeOf, planService } from './plan-service.ts';
 import { openedPorts, withCurrentPortRules } from './port-rules.ts';
+import { restorableSpec } from './rollback-releases.ts';
 import { withRouteHandovers } from './route-handover.ts';
 import { withCurrentRouteRules } from './route-rules.ts';
 import {
@@ -70,8 +73,6 @@ interface Others {
   readonly keepsNetwork: (name: string) => boolean;
   readonly takesRoutes?: boolean | undefined;
 }
-
-const PRUNE_ALL: Others = { fateOf: () => ({ kind: 'pruned' }), keepsNetwork: () => false };
 
 /** `previous`: the content of the stack's current revision. */
 export function* planDeploy(
@@ -127,11 +128,11 @@ export function* planDeploy(
   return { content, fileWrites: versions.writes, warnings };
 }
 
-/** Makes the stack equal to an earlier revision. */
+/** Makes the stack equal to an earlier revision, apart from the `spared` services. */
 export function* planRollback(
   context: PlanContext,
   target: StackContent,
-  orphans: ReadonlySet<string>,
+  { orphans, spared }: Record<'orphans' | 'spared', ReadonlySet<string>>,
   kind: RollbackKind,
 ): Steps<StackPlan> {
   const restored = yield* withoutSecondWriters(context, target.entries, orphans);
@@ -139,19 +140,12 @@ export function* planRollback(
   const guarded = yield* withCurrentRouteRules(context, routed.entries, kind);
   const restricted = yield* withCurrentPortRules(context, guarded.entries, kind);
   const kept = yield* withCurrentVolumeRules(context, restricted.entries, kind);
-  const entries = kept.entries.map((entry) => {
-    const service = serviceOf(entry);
-    // The service's current credentials are more likely to be valid still.
-    const stored = findByName(context.tx, 'service', nameOf(service.spec))?.spec;
-    const fields = ({ image }: ContainerSpec, sidecar: string) => {
-      const current = containerNamed(stored, sidecar);
-      return current?.image === image && current.pullOptions ? { pullOptions: undefined } : {};
-    };
-    return {
-      ...entry,
-      service: { ...service, spec: service.spec && mapContainers(service.spec, fields) },
-    };
-  });
+  const entries = yield* withCurrentLogins(context, kept.entries);
+  const others: Others = {
+    fateOf: (name) =>
+      spared.has(name) ? { kind: 'skipped', wanted: undefined } : { kind: 'pruned' },
+    keepsNetwork: () => false,
+  };
   const content: ContentDraft = {
     entries,
     networks: [...target.networks],
@@ -164,9 +158,9 @@ export function* planRollback(
     ...restricted.warnings,
     ...kept.warnings,
     ...routed.warnings,
-    ...(yield* planObjects(context, content, PRUNE_ALL)),
+    ...(yield* planObjects(context, content, others)),
   ];
-  yield* planOthers(context, content, undefined, PRUNE_ALL);
+  yield* planOthers(context, content, undefined, others);
   content.entries = yield* withVolumeGroups(context, content.entries);
   return { content, fileWrites: [], warnings };
 }
@@ -320,6 +314,7 @@ function* planOthers(
   const keys = new Set(content.entries.map(keyOf));
   const earlier = new Map(previous?.entries.map(({ service }) => [nameOf(service?.spec), service]));
   const kept: string[] = [];
+  const used = new Set<string>();
   const taken = content.entries.flatMap(takenRoutesOf);
   for (const service of tx.find('service', { stack })) {
     const name = nameOf(service.spec);
@@ -339,11 +334,14 @@ function* planOthers(
           kind === 'skipped' && context.hasVolumeRecords && writtenData(service.spec).length > 0,
       });
       kept.push(name);
+      // The entry may record another release than the one that runs.
+      const running = { ...serviceOf(entry), spec: service.spec && byName(tx, service.spec) };
+      for (const network of networksOf(running)) used.add(network);
     } else content.changes.push(changeOf('service', name, 'remove'));
     yield;
   }
   const declared = new Set(content.networks.map(nameOf));
-  const used = new Set(content.entries.map(serviceOf).flatMap(networksOf));
+  for (const network of content.entries.map(serviceOf).flatMap(networksOf)) used.add(network);
   for (const { spec } of ownMembers(tx, stack, 'network')) {
     const name = nameOf(spec);
     if (declared.has(name)) continue;
@@ -359,8 +357,9 @@ function keptEntry(
   key: string,
   earlier: StackService | undefined,
 ): StackEntry {
-  // A rollback to this revision has no canary, so it must not get an unjudged version.
-  const { spec, stackStamp, stopped } = stableVersionOf(stored);
+  // A rollback to this revision has no canary, so it must not get an unjudged or rejected release.
+  const spec = (isRejected(stored) && restorableSpec(tx, stored)) || stableVersionOf(stored).spec;
+  const { stackStamp, stopped } = stored;
   const { keepsReplicas = true, preStart = [] } = earlier ?? {};
   // Without its dependencies, which could form a cycle with those of the new file.
   const service = {

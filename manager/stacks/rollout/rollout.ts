@@ -5,13 +5,16 @@ import {
   type Stack,
   type StackContent,
   StackFailure,
+  type StackRevision,
   Stack_State as State,
 } from '../../../proto/gen/swarm/stacks.ts';
+import { releasesOf } from '../../model/releases/record.ts';
 import { activeCanary, rejectedCanary } from '../../model/services/canary.ts';
 import { isNewRelease } from '../../model/services/dirty.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { contentOf } from '../../model/specs/stack-content.ts';
 import type { WriteTx } from '../../store/types.ts';
+import { isAcceptedSince } from '../../workloads/releases/revisions.ts';
 import { isBeingVacated, prunedNetworks, prunedServices } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { RolloutPolicy } from '../policy/rollout-policy.ts';
@@ -59,6 +62,7 @@ export class Rollout {
       ...context,
       stack: nameOf(stack.spec),
       revisionId: revision?.id ?? '',
+      skipsResponseCheck: stack.spec?.skipsResponseCheck,
       isRollback,
       policy: RolloutPolicy.of(stack.spec, content, { isRollback, failedRevisionId }),
     };
@@ -143,12 +147,13 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
   const isRollback = stack.state === State.ROLLING_BACK;
   const verifiesOnly = stack.spec?.verifiesOnly ?? false;
   let state = isRollback ? State.ROLLED_BACK : State.DEPLOYED;
-  let ended = { ...revision, state: RevisionState.DEPLOYED, message: '' };
+  const message = revision.state === RevisionState.FAILED ? '' : revision.message;
+  let ended = { ...revision, state: RevisionState.DEPLOYED, message };
   if (failure) {
     // A revision that was healthy once remains a rollback target.
     const isNew = !verifiesOnly && revision.state === RevisionState.DEPLOYING;
     const rollsBack =
-      stack.spec?.rollsBackOnFailure || (!isRollback && isOfCanary(tx, failure, revision.id));
+      stack.spec?.rollsBackOnFailure || (!isRollback && isOfCanary(tx, failure, revision));
     state = isNew && rollsBack ? State.ROLLING_BACK : State.FAILED;
     ended = isNew
       ? { ...revision, state: RevisionState.FAILED, message: describeFailure(failure) }
@@ -164,11 +169,14 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
 }
 
 /** A canary that fails, is rolled back by a user or times out takes its whole deploy with it. */
-function isOfCanary(tx: WriteTx, { name }: StackFailure, revisionId: string): boolean {
+function isOfCanary(tx: WriteTx, { name }: StackFailure, revision: StackRevision): boolean {
   const [service] = tx.find('service', { name });
-  if (service?.stackStamp?.revisionId !== revisionId) return false;
+  if (service?.stackStamp?.revisionId !== revision.id) return false;
   // A rollback would undo a third version, which may be a hotfix.
-  if (service.stackStamp.isSuperseded) return !isNewRelease(service.previousSpec, service.spec);
+  if (service.stackStamp.isSuperseded) {
+    const { accepted } = releasesOf(service);
+    return !isAcceptedSince(accepted, revision) && !isNewRelease(accepted.spec, service.spec);
+  }
   return Boolean(activeCanary(service) ?? rejectedCanary(service));
 }
 

@@ -18,6 +18,8 @@ import { outgoingWriters } from '../data/writers.ts';
 import { assess, type Progress, type Step } from '../progress.ts';
 import { holderKeys, keyOf } from '../revisions.ts';
 
+export const DEFAULT_TIMEOUT_SECONDS = 300;
+
 export interface DueStep {
   readonly entry: StackEntry;
   readonly step: Step;
@@ -31,6 +33,8 @@ interface Tracked {
   isDirty: boolean;
   /** The most up-to-date tasks that it has had: a service that flaps makes no progress. */
   mostUpToDate: number;
+  /** The longest `checkTimeMs` that it has had. */
+  checkTimeMs: number;
   progressedAt?: number | undefined;
   unplacedAt?: number | undefined;
   wakeAt: number;
@@ -63,6 +67,7 @@ export class RolloutTracker {
         name,
         isDirty: true,
         mostUpToDate: 0,
+        checkTimeMs: 0,
         wakeAt: Infinity,
         written: new Set<string>(),
       };
@@ -175,7 +180,10 @@ export class RolloutTracker {
       return progress;
     }
 
-    const seconds = this.#stack.spec?.timeoutSeconds ?? 0;
+    service.checkTimeMs = Math.max(service.checkTimeMs, progress.checkTimeMs ?? 0);
+    let seconds = this.#stack.spec?.timeoutSeconds ?? 0;
+    // Only a timeout that the caller chose may interrupt a task that is migrating its data.
+    if (seconds === DEFAULT_TIMEOUT_SECONDS) seconds += Math.ceil(service.checkTimeMs / 1_000);
     const timeoutAt = service.progressedAt + seconds * 1_000;
     const unplacedAt = (service.unplacedAt ?? Infinity) + ERROR_GRACE_MS;
     if (unplacedAt <= now) return fail(`a task cannot be scheduled: ${progress.message}`);
@@ -205,6 +213,7 @@ function isSameForDependents(a: Progress | undefined, b: Progress): boolean {
     a.isHealthy === b.isHealthy &&
     a.hasCompleted === b.hasCompleted &&
     a.canary === b.canary &&
+    a.isUndecided === b.isUndecided &&
     a.isPending === b.isPending
   );
 }

@@ -24,6 +24,7 @@ import { nextLogicalTime, updateTime } from '../../model/tasks/logical-time.ts';
 import { byAge, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { portConflict } from '../allocator/ports.ts';
+import { rejectedRevisions } from './revisions.ts';
 
 const LOST_PORTS_SHOWN = 5;
 
@@ -52,8 +53,13 @@ export function advanced(
       advance(releases, event.kind === 'fail' ? rejection(tx, service, event) : event, at),
     before,
   );
-  const changed = withReleases(service, after);
-  if (!events.some(({ kind }) => kind === 'fail') || changed.spec === service.spec) return changed;
+  const hasFailed = events.some(({ kind }) => kind === 'fail');
+  const isJudged = hasFailed || after.accepted.acceptedAt !== before.accepted.acceptedAt;
+  const rejectedIn = isJudged
+    ? rejectedRevisions(tx, service, before, hasFailed)
+    : before.rejectedIn;
+  const changed = withReleases(service, { ...after, rejectedIn });
+  if (!hasFailed || changed.spec === service.spec) return changed;
   const restored = { ...changed, endpoint: service.stableEndpoint ?? service.endpoint };
   return withRouteClaims(tx, withCurrentScaleStatus(restored, service), at.now);
 }

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { StackDeployRequest, StackSpec } from '../../../common/api/stacks/stack.ts';
+import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
@@ -8,7 +9,7 @@ import type { Context } from '../../output/context.ts';
 import { hasRoutes } from '../../output/objects/routes.ts';
 import { requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
 import { requirePolicySupport } from '../../service/spec/policy-flags.ts';
-import { requireSpecSupport } from '../../service/support.ts';
+import { requireSpecSupport, requireSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
 import {
   type ApplyFlags,
@@ -32,6 +33,7 @@ interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly isOnDemand?: boolean;
   readonly prune?: boolean;
   readonly rollbackOnFailure?: boolean;
+  readonly skipResponseCheck?: boolean;
   readonly takeRoutes?: boolean;
 }
 
@@ -52,6 +54,7 @@ export function register(stack: Command, context: Context): void {
     .option('--prune', 'remove the services and networks that the project no longer has')
     .option('--rollback-on-failure', 'restore the previous revision if the deploy fails')
     .option(...TAKE_ROUTES)
+    .option('--skip-response-check', 'accept whatever the routes of this deploy answer')
     .option('--force', 'supersede a deploy that is under way')
     .option('--build', 'rebuild images even if their build contexts are unchanged')
     .option('--no-build', 'build nothing: deploy the "image" of each service')
@@ -103,6 +106,8 @@ async function deploy(
   if (flags.builder && flags.build === false) {
     throw new CliError('--builder and --no-build conflict: omit one');
   }
+  if (flags.skipResponseCheck)
+    await requireSupport(context, RELEASES_FEATURE_LEVEL, '--skip-response-check');
   const loaded = await loadComposeProject(context, flags, { name: given, services: flags.service });
   const { name } = loaded.project;
   const [stack, services] = await Promise.all([
@@ -124,6 +129,7 @@ async function deploy(
       // A deploy that began during our builds must not be overwritten unnoticed.
       ...(flags.force ? { Force: true } : { BaseRevision: stack?.Revision ?? 0 }),
       ...(flags.takeRoutes && { TakeRoutes: true }),
+      ...(flags.skipResponseCheck && { SkipResponseCheck: true }),
       ...(flags.prune && { Prune: true }),
       ...(flags.rollbackOnFailure && { RollbackOnFailure: true }),
     };

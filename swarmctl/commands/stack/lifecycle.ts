@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { SERVICE_ACTIONS, type ServiceAction } from '../../../common/api/stacks/commands.ts';
+import { escapeLine } from '../../../common/base/escape.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
 import { type Context, print } from '../../output/context.ts';
@@ -66,7 +67,11 @@ async function act(
     if (Sidecar && !words.includes(Key))
       throw new CliError(`${word} is a sidecar, and stops only with its service: name ${Key}`);
   }
-  const actions = planActions(action, await fetchMembers(context, stack.Name), named, flags.deps);
+  const all = await fetchMembers(context, stack.Name);
+  const actions = planActions(action, all, named, flags.deps);
+  for (const { Key, RestartRefusal } of all)
+    if (RestartRefusal && actions.get(Key) === 'restart')
+      throw new CliError(escapeLine(`${RestartRefusal} No service was restarted.`));
   if (flags.dryRun) {
     for (const [key, planned] of actions) print(context, `Would ${planned} ${key}`);
     return;

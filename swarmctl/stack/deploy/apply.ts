@@ -66,8 +66,9 @@ export async function followPlan(
   plan: StackPlan,
   flags: ApplyFlags,
 ): Promise<void> {
-  const { Changes, Revision, Warnings } = plan;
+  const { Changes, Revision, RollbackOf, Warnings } = plan;
   const say = (text: string) => (flags.quiet && !flags.dryRun ? undefined : print(context, text));
+  if (RollbackOf) say(`The rollback restores revision ${RollbackOf} of stack ${name}.`);
   for (const warning of Warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
   if (Changes.length === 0) say(`Stack ${name} has no changes.`);
   else
@@ -136,6 +137,13 @@ async function waitUntilDeployed(
   const rows = context.isTerminal ? (context.out.raw.rows || DEFAULT_ROWS) - 2 : undefined;
   const failures = new Map<string, Promise<Failure>>();
   const canaries = new StackCanaries(context, screen);
+  const warned = new Set<string>();
+  const warnOnce = (text: string) => {
+    if (warned.has(text)) return;
+    warned.add(text);
+    screen.log([]);
+    context.err.write(`WARNING: ${escapeLine(text)}\n`);
+  };
   let hasProgress = false;
   let followed = revision;
   for await (const stack of watchStack(context, name, revision)) {
@@ -149,6 +157,7 @@ async function waitUntilDeployed(
         failures.set(service.Key, examine(context, service));
     }
     hasProgress ||= isUnderWay(stack);
+    if (hasProgress) checkWarnings(stack).forEach(warnOnce);
     const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
     const live = (await canaries.next(stack)).slice(0, rows && Math.floor(rows / 2));
     if (hasProgress)
@@ -173,6 +182,14 @@ async function waitUntilDeployed(
     throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rolledBack))}`);
   }
   return undefined;
+}
+
+function checkWarnings(stack: StackObject): string[] {
+  return stack.Services.flatMap(({ Key, ExposedAnswer, CheckWarning }) => {
+    if (ExposedAnswer)
+      return `clients already reach the new release of ${Key}: ${ExposedAnswer}. It may still be starting. To go back now, run "swarmctl stack rollback ${stack.Name}".`;
+    return CheckWarning && !isUnderWay(stack) ? `service ${Key}: ${CheckWarning}` : [];
+  });
 }
 
 /** The stack has moved on. False if that is the automatic rollback of `revision`; throws if another deploy took over. */
@@ -203,7 +220,10 @@ function outcomeOf(
   rolledBack: readonly string[],
 ): string {
   const failed = `Revision ${revision} of stack ${Name} failed`;
-  if (State === 'rolled-back') return `${failed}, and was rolled back.`;
+  if (State === 'rolled-back') {
+    const exceptions = revisions.find((one) => one.Revision === Revision)?.Message;
+    return `${failed}, and was rolled back${exceptions ? `, but ${exceptions}` : ''}.`;
+  }
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
   const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
   if (rolledBack.length > 0) {

@@ -145,6 +145,8 @@ export const WORKLOAD_FIELDS = {
     Services: {
       [STACK]: stackOfMember,
       $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Sidecars',
+      ExposedAnswer: message,
+      CheckWarning: message,
       Message: message,
       Warning: message,
     },
@@ -152,6 +154,9 @@ export const WORKLOAD_FIELDS = {
   member: fieldsOf<StackMember>()({
     [STACK]: stackOfStored('service'),
     $: 'Key Name ID State UpToDate Desired FailedTask CanaryID Started Completed Serving Job Unplaced Sleeping OnDemand Sidecars',
+    ExposedAnswer: message,
+    CheckWarning: message,
+    RestartRefusal: message,
     DependsOn: 'Key Condition Optional Restart',
     Message: message,
     Warning: message,
@@ -186,7 +191,7 @@ export const WORKLOAD_FIELDS = {
   change,
   plan: fieldsOf<StackPlan>()({
     [STACK]: stackInUrl,
-    $: 'BaseRevision Revision',
+    $: 'BaseRevision Revision RollbackOf',
     Changes: change,
     Data: { $: 'Service Slots Source Target Outcome Nodes NodeCount', Note: message },
     Warnings: message,

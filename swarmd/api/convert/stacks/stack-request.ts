@@ -86,6 +86,7 @@ export function* deployRequestFromApi(
     rollbackOnFailure: json.boolean('RollbackOnFailure'),
     force: json.boolean('Force'),
     ...(json.boolean('TakeRoutes') && { takesRoutes: true }),
+    ...(json.boolean('SkipResponseCheck') && { skipsResponseCheck: true }),
   };
 }
 

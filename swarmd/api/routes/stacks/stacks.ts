@@ -177,6 +177,7 @@ async function planToApi(
   return {
     BaseRevision: plan.baseRevision,
     Revision: plan.revision,
+    ...(plan.rollbackOf ? { RollbackOf: plan.rollbackOf } : {}),
     Changes: await changesToApi(components, plan.changes),
     ...(plan.data.length > 0 ? { Data: plan.data.map(stackDataToApi) } : {}),
     Warnings: plan.warnings,

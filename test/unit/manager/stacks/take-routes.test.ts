@@ -237,7 +237,7 @@ test('a deploy fails if a new service answers worse than the one whose requests 
     assert.equal(
       failures[0]?.message,
       isKept
-        ? `a request to ${label.split(':')[0]} got ${status} from the new version for 30s, and 200 from the old one`
+        ? `a request to ${label.split(':')[0]} got ${status} from the new version for 30s, and 200 from the old one; if that answer is intended, deploy with --skip-response-check`
         : undefined,
     );
     assert.equal(world.table().at(-1)?.serviceName, isKept ? 'old_web' : 'old_api');
