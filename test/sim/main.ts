@@ -19,6 +19,7 @@ const USAGE = `usage: npm run check -- sim [--runs N]     N new seeds, by defaul
        npm run check -- sim --seed S [--quiet]     one run, a line per event
   --faults drawn|all   each run draws which kinds of faults it has (default), or has all of them
   --faults data        the model test of volumes
+  --faults releases    the model test of releases
   --faults load        canaries and autoscaling under modelled load`;
 /** Seeds have 32 bits; this leaves space for those that follow the first. */
 const START_MAX = 2 ** 31;
@@ -38,7 +39,11 @@ const { values } = parseArgs({
 const counts = [values.seed, values.runs, values.start, values.jobs];
 const areIntegers = counts.every((text) => text === undefined || /^\d{1,15}$/.test(text));
 const areInRange = Number(values.jobs) > 0 && Number(values.minutes) >= 0;
-if (!areIntegers || !areInRange || !['drawn', 'all', 'data', 'load'].includes(values.faults)) {
+if (
+  !areIntegers ||
+  !areInRange ||
+  !['drawn', 'all', 'data', 'releases', 'load'].includes(values.faults)
+) {
   console.error(USAGE);
   process.exitCode = 2;
 } else {

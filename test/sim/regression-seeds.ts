@@ -9,5 +9,6 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   data: [
     1101340421, // the user did not adopt a volume whose predecessor's removal a recovery had lost
   ],
+  releases: [],
   load: [],
 };

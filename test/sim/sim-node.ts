@@ -33,6 +33,8 @@ export class SimNode {
   readonly #db = new MemoryTaskDb();
   readonly engine: FakeEngine;
   readonly volumes: SimVolumes;
+  /** The sockets of a container; by default they are unreadable. */
+  listeners = idleNetdriver.listeners;
   #agent: Agent | undefined;
   #cut = new AbortController();
 
@@ -86,7 +88,11 @@ export class SimNode {
     return new Agent(
       {
         engine: slow(this.volumes.api(), clock),
-        netdriver: { ...idleNetdriver, disableService: () => sleep(clock, DRAIN_MS) },
+        netdriver: {
+          ...idleNetdriver,
+          listeners: (id) => this.listeners(id),
+          disableService: () => sleep(clock, DRAIN_MS),
+        },
         dial: () => directConnection(dispatcher, caller, this.#cut.signal, broker),
         db: this.#db,
         clock,

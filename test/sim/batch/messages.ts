@@ -1,8 +1,8 @@
 import type { FaultChoice } from '../cluster/faults.ts';
 import type { RunResult } from '../run.ts';
 
-/** A choice of faults, the model test of volumes in `test/sim/data-model`, or `test/sim/load`. */
-export type Suite = FaultChoice | 'data' | 'load';
+/** A choice of faults, `test/sim/data-model`, `test/sim/release-model` or `test/sim/load`. */
+export type Suite = FaultChoice | 'data' | 'releases' | 'load';
 
 /** What a process of a batch is told to do. */
 export interface Order {

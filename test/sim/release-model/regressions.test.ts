@@ -1,0 +1,58 @@
+// Shrunk failures of the model test of releases.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from './simulate.ts';
+import type { Setup, Step } from './steps.ts';
+
+const SETUP: Setup = {
+  image: 'good:0',
+  replicas: 1,
+  order: 'stop-first',
+  parallelism: 1,
+  failureAction: 'pause',
+};
+
+function scenario(title: string, setup: Partial<Setup>, steps: readonly Step[]): void {
+  test(title, async () => {
+    const { failure } = await simulate({ seed: 1, setup: { ...SETUP, ...setup }, steps });
+    assert.ifError(failure);
+  });
+}
+
+scenario('a rollback passes over a rejected release with a new port', { order: 'start-first' }, [
+  { kind: 'update', image: 'error:1', published: 8001 },
+  { kind: 'update', image: 'good:2' },
+  { kind: 'rollback' },
+]);
+
+scenario('a stack rolls back to a release without a page at /', { image: 'api:0' }, [
+  { kind: 'deploy', image: 'good:1' },
+  { kind: 'stack-rollback' },
+]);
+
+scenario('no task is held once the old ones have stopped', { replicas: 2, parallelism: 2 }, [
+  { kind: 'update', image: 'api:1' },
+]);
+
+scenario('a migration may take the listen timeout', { hasVolume: true }, [
+  { kind: 'update', image: 'migrating:1' },
+]);
+
+scenario('settings do not restart a rejected release that serves', {}, [
+  { kind: 'update', image: 'api:1' },
+  { kind: 'label' },
+  { kind: 'scale', replicas: 2 },
+]);
+
+scenario('a new slot of a paused service runs the accepted release', { order: 'start-first' }, [
+  { kind: 'update', image: 'error:1' },
+  { kind: 'scale', replicas: 2 },
+]);
+
+scenario('no automatic rollback goes behind a release that replaced every task', {}, [
+  { kind: 'update', image: 'error:1' },
+  { kind: 'deploy', image: 'crash:2', rollsBackOnFailure: true },
+  { kind: 'failure-action', action: 'rollback' },
+  { kind: 'update', image: 'crash:3' },
+]);
