@@ -78,13 +78,6 @@ export function hasEarlierTargets({ routeClaims }: Service): boolean {
   );
 }
 
-/** Whether a canary's stable version has another target for any route. */
-export function changesTargets(service: Service): boolean {
-  const stable = versionIndex(stableVersionOf(service));
-  const targets = service.routeClaims?.claims.flatMap(({ earlier }) => earlier?.targets ?? []);
-  return targets?.some(({ specVersions }) => specVersions.includes(stable)) ?? false;
-}
-
 /** Ended tasks count, since a restart may copy one. The most widely running version comes first. */
 export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
   const isCurrent = (task: Task) => !isDirty(service, task, tx.get('node', task.nodeId));

@@ -8,7 +8,6 @@ import {
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { entryStatus } from '../../model/routes/entry-status.ts';
-import { changesTargets } from '../../model/routes/task-targets.ts';
 import { splitsRequests, stableReplicas, stepShare } from '../../model/services/canary.ts';
 import { canaryObstacle } from '../../model/services/canary-obstacle.ts';
 import { PROGRESS_DEADLINE_MS } from '../../model/services/update-config.ts';
@@ -182,9 +181,9 @@ export class CanaryMonitor {
     const awaitsStable = tasks.stableReady === 0 && now - this.#phase.since < STABLE_TIMEOUT_MS;
     if (canary.phase === Phase.STARTING && awaitsStable)
       return { message: 'waiting for a task of the old version', isWaiting: true };
-    // A wrong target fails every request, which no client has to show.
-    if (canary.phase === Phase.STARTING && tasks.isProbing && changesTargets(service))
-      return { message: 'waiting for the new tasks to serve the changed route', isWaiting: true };
+    // A task that is still starting, or has a wrong target, would fail every request.
+    if (canary.phase === Phase.STARTING && tasks.isProbing)
+      return { message: 'waiting for the new tasks to serve their routes', isWaiting: true };
     const isLate = missing && this.measurement.overtimeMs(now) >= SILENCE_MS;
     const message = isLate ? `waiting: ${missing}` : MEASURING;
     return { phase: Phase.MEASURING, share, message, isWaiting: Boolean(isLate) };

@@ -45,7 +45,7 @@ export interface Readiness {
   readonly startWaitMs: number;
   /** A ready task has yet to pass its response check. */
   readonly isUnproven: boolean;
-  /** No ready task has answered a probe well. */
+  /** A ready task has yet to answer a probe well. */
   readonly isProbing: boolean;
 }
 
@@ -70,7 +70,7 @@ export function readinessOf(tx: ReadTx, service: Service, canaryId: string): Rea
     delay: delayOf(waiting[0]),
     startWaitMs: waiting[0] ? startWaitMs(service, waiting[0]) : 0,
     isUnproven: ready.some(isUnproven),
-    isProbing: ready.every((task) => isUnproven(task) && task.responseCheck?.phase !== Phase.TRIAL),
+    isProbing: ready.some((task) => isUnproven(task) && task.responseCheck?.phase !== Phase.TRIAL),
   };
 }
 

@@ -16,7 +16,7 @@ import { migratedRecord } from '../../model/releases/migration.ts';
 import { releasesOf, withReleases } from '../../model/releases/record.ts';
 import { withRouteClaims } from '../../model/routes/claims.ts';
 import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
-import { isDirty } from '../../model/services/dirty.ts';
+import { changesTasks, isDirty } from '../../model/services/dirty.ts';
 import { configOf } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { imageOf } from '../../model/specs/specs.ts';
@@ -85,9 +85,12 @@ function rejection(
   const failure = { ...event.failure, image: imageOf(service.spec?.task) };
   const held = (obstacle?: string) =>
     ({ kind: 'reject', failure: { ...failure, obstacle } }) as const;
-  const isWanted = event.mustRollBack || configOf(service).failureAction === FailureAction.ROLLBACK;
-  if (!isWanted || isRollingBack(service)) return held();
   const { accepted, candidate, barrier, rollout } = releasesOf(service);
+  // With only another target, a pause would keep no old task for clients.
+  const isTarget = candidate && !changesTasks(accepted.spec, service.spec);
+  const isWanted =
+    event.mustRollBack || isTarget || configOf(service).failureAction === FailureAction.ROLLBACK;
+  if (!isWanted || isRollingBack(service)) return held();
   if (rollout?.kind === RolloutKind.RESTART) return held('a restart has nothing to roll back');
   if (!candidate || !accepted.spec) return held('there is no previous spec');
   if (barrier)

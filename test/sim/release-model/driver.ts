@@ -5,6 +5,7 @@ import { withForcedUpdate } from '../../../manager/model/services/dirty.ts';
 import { isUnderWay } from '../../../manager/model/specs/stack-content.ts';
 import {
   UpdateServiceRequest_Rollback as Rollback,
+  StackOptions,
   type UpdateServiceRequest,
 } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -23,6 +24,8 @@ import {
 } from './specs.ts';
 import type { Image, Operation, Setup, Write } from './steps.ts';
 import type { Visitors } from './visitors.ts';
+
+const OPTIONS = StackOptions.fromPartial({ timeoutSeconds: 100 });
 
 /** Performs operations as a client would. */
 export class Driver {
@@ -52,7 +55,11 @@ export class Driver {
         });
       case 'stack-rollback':
         return plane.during(
-          plane.control.rollbackStack({ name: 'app', revision: operation.revision }),
+          plane.control.rollbackStack({
+            name: 'app',
+            options: OPTIONS,
+            revision: operation.revision,
+          }),
         );
       case 'scale':
         this.#setup = { ...this.#setup, replicas: operation.replicas };
@@ -99,6 +106,7 @@ export class Driver {
     }
     const request = deployOf([fileOf(this.#setup, release, hosts)], {
       skipsResponseCheck,
+      options: OPTIONS,
       rollbackOnFailure: write.rollsBackOnFailure,
       force: this.#plane.store.view((tx) => isUnderWay([...tx.all('stack')][0])),
     });

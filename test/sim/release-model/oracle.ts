@@ -81,7 +81,9 @@ export class Oracle {
     const last = this.#last;
     this.#last = next;
     if (!isSame(last.release, next.release)) this.#seeWrite(last);
-    this.#isExcused ||= next.continuesOnFailure || this.#waivesCheck;
+    const isDown = (task: TaskView) =>
+      task.serves && task.answer === 503 && runs(task, this.#accepted);
+    this.#isExcused ||= next.continuesOnFailure || this.#waivesCheck || next.tasks.some(isDown);
     this.#seeOutcome(last);
     for (const task of next.tasks) {
       if (!last.tasks.some(({ id }) => id === task.id)) this.#seeNewTask(task, last);
@@ -120,8 +122,11 @@ export class Oracle {
   }
 
   settled(): void {
-    if (!isBusy(this.#last))
-      this.#steady = this.#last.tasks.filter((task) => task.serves && canRun(task));
+    const wanted = this.#last.tasks.filter(({ isWanted }) => isWanted);
+    // A crash loop makes new tasks by itself.
+    const isSteady = ({ slot }: TaskView) =>
+      wanted.every((task) => task.slot !== slot || (task.serves && canRun(task)));
+    if (!isBusy(this.#last)) this.#steady = wanted.filter(isSteady);
   }
 
   get #waivesCheck(): boolean {

@@ -56,3 +56,13 @@ scenario('no automatic rollback goes behind a release that replaced every task',
   { kind: 'failure-action', action: 'rollback' },
   { kind: 'update', image: 'crash:3' },
 ]);
+
+scenario('a wrong target that was set without tasks is rolled back', {}, [
+  { kind: 'scale', replicas: 0 },
+  { kind: 'update', protocol: 'https' },
+  { kind: 'scale', replicas: 1 },
+]);
+
+scenario('a canary gets no requests while it starts', { canary: 'automatic', hasVisitors: true }, [
+  { kind: 'update', image: 'migrating:1' },
+]);

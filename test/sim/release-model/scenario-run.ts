@@ -4,7 +4,7 @@ import type { ControlPlane } from '../control-plane.ts';
 import type { Trace } from '../world/trace.ts';
 import { Apps } from './apps.ts';
 import { Driver } from './driver.ts';
-import { describeSnapshot, observe } from './observe.ts';
+import { describeSnapshot, findService, observe } from './observe.ts';
 import { type Check, Oracle } from './oracle.ts';
 import type { Snapshot } from './snapshot.ts';
 import { fileOf, HOST, plainRelease, SIDE_HOST } from './specs.ts';
@@ -17,7 +17,8 @@ const FIRST_DEPLOY_MS = 6_000;
 const COMMAND_MS = 150;
 const QUIET_TICKS = 2;
 /** Longer than a deploy's timeout and that of its rollback. */
-const SETTLE_MAX_MS = 700_000;
+const SETTLE_MAX_MS = 240_000;
+const COMMITS_MAX = 10_000;
 
 export class ReleaseViolation extends Error {
   constructor(check: Check, message: string) {
@@ -51,7 +52,7 @@ export class ScenarioRun {
     const driver = new Driver(plane, new Visitors(plane, this.#apps, setup.hasVisitors), setup);
     const oracle = new Oracle(this.#look(), (check, message) => this.#fail(check, message));
     plane.store.subscribe(() => {
-      this.commits++;
+      if (++this.commits === COMMITS_MAX) this.#endBusyLoop();
       if (!this.#violation) oracle.see(this.#look());
     });
     await this.#settle(oracle);
@@ -86,6 +87,14 @@ export class ScenarioRun {
     await this.#plane.run(ms);
     if (!this.#violation) oracle.see(this.#look());
     if (this.#violation) throw this.#violation;
+  }
+
+  /** Virtual time stands still in such a loop, so no timeout would end it. */
+  #endBusyLoop(): void {
+    this.#fail('stuck', 'the controllers write without end');
+    void this.#plane.store.update((tx) =>
+      tx.update('service', { ...findService(tx, 'web')!, stopped: { isOnDemand: false } }),
+    );
   }
 
   #fail(check: Check, message: string): void {

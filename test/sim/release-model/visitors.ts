@@ -45,8 +45,8 @@ export class Visitors {
       const isCanary = canaryId !== '' && task.canary !== undefined;
       const requests = hasTraffic && (share > 0 || !isCanary) ? REQUESTS_PER_TASK : 0;
       const outcome = answer === 200 ? 'served' : answer === 400 ? 'badRequests' : 'errors';
-const counts = { requests, served: 0, badRequests: 0, errors: 0, [outcome]: requests };
-return { taskId: task.id, isCanary, ...counts };
+      const counts = { requests, served: 0, badRequests: 0, errors: 0, [outcome]: requests };
+      return { taskId: task.id, isCanary, ...counts };
     });
     const countsOf = (isCanary: boolean) => {
       const side = tasks.filter((task) => task.isCanary === isCanary);

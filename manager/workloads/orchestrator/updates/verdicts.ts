@@ -22,6 +22,7 @@ import { monitorMs } from '../../../model/services/update-config.ts';
 import { culpritOf, reasonOf } from '../../../model/tasks/reason.ts';
 import { isRunnable, isRunning, isUnplaced, stateOf } from '../../../model/tasks/tasks.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
+import { versionIndex } from '../../../model/routes/task-targets.ts';
 import type { Plan } from '../plan.ts';
 import { passedAt, placementOf } from '../restart.ts';
 import type { StartTimes } from '../start-times.ts';
@@ -86,6 +87,8 @@ export function* withdrawUnproven(plan: Plan, starts: StartTimes): Steps {
     const runnable = plan.runnable(key);
     const task = runnable.at(-1);
     if (!task || task.replaces || !isWithdrawn(task)) continue;
+    // A task of the fallback may match the rejected spec too, and would be replaced without end.
+    if (plan.fallback && versionIndex(task) === versionIndex(plan.fallback)) continue;
     // An unplaced task stays beside its predecessor, since its error explains the pause.
     if (runnable.length > 1 ? isUnplaced(task) : !view.isCanarySide && !plan.fallback) continue;
     if (runnable.length === 1)
