@@ -128,6 +128,7 @@ export {
   owningStack,
   owningStackOfTask,
 } from './model/owners.ts';
+export { knownSpecs } from './model/releases/facts.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestricted } from './model/routes/access.ts';
 export { hostSourceOf } from './model/routes/certificates/host-certificate.ts';

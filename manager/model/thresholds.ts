@@ -47,7 +47,7 @@ export const DISK_RECOVERED_PERCENT = 85;
 
 /** How long a new task may answer its routes worse than the old version, unless its service says otherwise. */
 export const RESPONSE_TIMEOUT_MS = 30_000;
-/** A task gets so many times as long if it may be starting, or if no old task can tell whether a database is down. */
+/** A task gets so many times as long if it may be starting, unless its listen timeout is longer. */
 export const UNAVAILABLE_FACTOR = 4;
 /** Clients' requests pass a release after this time, or after twice as long if they are few. They fail none before that. */
 export const TRIAL_MS = 5_000;

@@ -8,6 +8,7 @@ import {
   type Key,
 } from '../../controller/controller.ts';
 import { supportsLevel } from '../../model/nodes/cluster-level.ts';
+import { knownSpecs } from '../../model/releases/facts.ts';
 import { mountsIn } from '../../model/specs/specs.ts';
 import { isRunnable } from '../../model/tasks/tasks.ts';
 import { accessOf, indexMounts, putAccess } from '../../model/volumes/access.ts';
@@ -76,10 +77,11 @@ function isRelevant(change: StoreChange, tx: ReadTx): boolean {
   const kept = new Set(
     change.type === 'remove' ? [] : namedMounts(change.object.spec).map(({ key }) => key),
   );
-  const { spec, previousSpec } = change.type === 'update' ? change.old : change.object;
+  const before = change.type === 'update' ? change.old : change.object;
   return (
-    [spec, previousSpec].flatMap(namedMounts).some(({ key }) => !kept.has(key)) ||
-    [...kept].some((key) => !tx.get('volumeAccess', key))
+    knownSpecs(before)
+      .flatMap(namedMounts)
+      .some(({ key }) => !kept.has(key)) || [...kept].some((key) => !tx.get('volumeAccess', key))
   );
 }
 
@@ -97,8 +99,8 @@ function hasData(tx: ReadTx, id: string): boolean {
 /** An automatic rollback, and a task of an older spec, mount it without another request. */
 function isMounted(tx: ReadTx, { id, mounts }: VolumeAccess): boolean {
   const hasKey = ({ key }: NamedMount) => key === id;
-  for (const { spec, previousSpec } of tx.all('service'))
-    if (namedMounts(spec).some(hasKey) || namedMounts(previousSpec).some(hasKey)) return true;
+  for (const service of tx.all('service'))
+    if (knownSpecs(service).flatMap(namedMounts).some(hasKey)) return true;
   return mounts
     .flatMap(({ stack }) => tx.find('task', { stack }))
     .filter((task) => isRunnable(task) && tx.get('service', task.serviceId))

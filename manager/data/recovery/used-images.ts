@@ -1,6 +1,7 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { ContainerSpec } from '../../../proto/gen/swarm/specs.ts';
+import { knownSpecs } from '../../model/releases/facts.ts';
 import { localOnlyImagesOf } from '../../model/specs/sidecars.ts';
 import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -28,9 +29,10 @@ export function* usedImages(tx: ReadTx): Steps<UsedImage[]> {
       });
     }
   };
-  for (const { id, spec, previousSpec, stackStamp } of [...tx.all('service')]) {
+  for (const service of [...tx.all('service')]) {
+    const { id, spec, stackStamp } = service;
     add(containersIn(spec?.task), !stackStamp?.preStartOf);
-    add(containersIn(previousSpec?.task), false);
+    for (const { task } of knownSpecs(service).slice(1)) add(containersIn(task), false);
     for (const task of tx.find('task', { serviceId: id })) {
       if (isRunnable(task) && !hasEnded(task)) add(containersIn(task.spec), true);
       for (const { image } of localOnlyImagesOf(task)) localOnly.add(image);

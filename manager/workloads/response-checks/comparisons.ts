@@ -17,7 +17,9 @@ import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { awaitsProbe, isUnproven, newResponseCheck } from '../../model/routes/response-check.ts';
 import { targetOfTask } from '../../model/routes/task-targets.ts';
 import { changesTasks, isOld } from '../../model/services/dirty.ts';
+import { siblingsOf } from '../../model/services/slots.ts';
 import { runningTasks } from '../../model/serving.ts';
+import { isRunnable, isRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { Subject } from './probe.ts';
 import { type Answer, probeName } from './probe.ts';
@@ -69,6 +71,16 @@ export function targetComparisons(service: Service, task: Task): Comparison[] {
     return { route, subject: subjectOf(task, route, wanted), controls: control ? [control] : [] };
   });
   return comparisons.slice(0, ROUTE_LIMITS.probedRoutes.max);
+}
+
+/** The service's last old task, while it stops for `task`. */
+export function stoppingSubject(tx: ReadTx, service: Service, task: Task): Subject | undefined {
+  const [route] = probedRoutes(service);
+  const old = siblingsOf(tx, task).find((one) => !isRunnable(one) && isRunning(one));
+  // A rejected release failed before it was told to stop.
+  if (!route || !old || recordOf(service).barrier || runningTasks(tx, service).length > 0)
+    return undefined;
+  return subjectOf(old, route, targetOfTask({ route, service }, old));
 }
 
 /** One running task, as the route's clients reach it. */

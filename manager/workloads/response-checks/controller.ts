@@ -1,3 +1,4 @@
+import { endsWithin } from '../../../common/async/deadline.ts';
 import { Semaphore } from '../../../common/async/semaphore.ts';
 import { isRouted } from '../../../common/edge/routed-ports.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
@@ -36,7 +37,7 @@ import { isRunning, stateOf } from '../../model/tasks/tasks.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
 import { advanced, isSameRollout, type ServiceEvent } from '../releases/apply.ts';
 import type { SampleFeed } from '../samples/sample-feed.ts';
-import { targetComparisons, taskComparisons } from './comparisons.ts';
+import { stoppingSubject, targetComparisons, taskComparisons } from './comparisons.ts';
 import { type Ask, GRADES, probe, probeName, rankOf, type SendProbe } from './probe.ts';
 import { ProbeCheck } from './probe-check.ts';
 import {
@@ -59,6 +60,9 @@ export interface ResponseCheckerComponents extends ControllerComponents {
 }
 
 const TICK_MS = 1_000;
+/** At first; it grows with the time that an old task takes to stop. */
+const HANDOVER_TICK_MS = 50;
+const BASELINE_TTL_MS = 5_000;
 /** The tasks already run, so they need no time to start. */
 const TARGET_LIMITS: ProbeLimits = { closed: 2_000, starting: 8_000, wrong: 2_000 };
 /** An entry node's word that a service has traffic holds for a few of its reports. */
@@ -71,8 +75,10 @@ type Change = Partial<ResponseCheck>;
 interface Memory {
   readonly probes: ProbeCheck;
   readonly startedAt: number;
-  /** Whether the task was prepared when its predecessor was last asked. */
-  wasPrepared?: boolean;
+  /** When its predecessor was first seen stopping. */
+  handoverAt?: number;
+  /** That one began to fail before it ended, so the same failure of its successor may be an outage. */
+  suspectsOutage?: boolean;
 }
 
 /** What the entry nodes report of a service in an update. */
@@ -267,12 +273,14 @@ export class ResponseChecker implements Controller {
     if (mode === Check.NONE) return PASSED;
     if (check.phase === Phase.TRIAL && mode === Check.JUDGE)
       return isRunning(task) ? this.#try(service, task, check) : undefined;
+    const { probes, suspectsOutage } = this.#memoryOf(task.id, service);
     const limits = probeLimits(service, task);
+    const wrong = suspectsOutage ? limits.starting : limits.wrong;
     const waitMs = isHeld ? check.timeoutMs : 0;
-    const { kind, failure, regression } = await this.#memoryOf(task.id, service).probes.attempt(
+    const { kind, failure, regression } = await probes.attempt(
       this.#asker(attempt),
       store.view((tx) => taskComparisons(tx, service, task)),
-      mode === Check.JUDGE ? limits : { closed: waitMs, starting: waitMs, wrong: 0 },
+      mode === Check.JUDGE ? { ...limits, wrong } : { closed: waitMs, starting: waitMs, wrong: 0 },
       clock.monotonic(),
     );
     if (mode === Check.AWAIT) return kind === 'pending' ? undefined : PASSED;
@@ -293,11 +301,26 @@ export class ResponseChecker implements Controller {
   /** In a stop-first update, no old task may be left to compare with. */
   async #askPredecessor(service: Service, task: Task, attempt: Attempt): Promise<void> {
     const memory = this.#memoryOf(task.id, service);
-    const isPrepared = stateOf(task) >= TaskState.PREPARING;
-    if (!task.prepared || memory.wasPrepared === isPrepared) return;
-    memory.wasPrepared = isPrepared;
-    const comparisons = this.#components.store.view((tx) => taskComparisons(tx, service, task));
-    await memory.probes.rememberControls(this.#asker(attempt), comparisons);
+    const { store, clock } = this.#components;
+    const ask = this.#asker(attempt);
+    if (task.prepared) {
+      // An image may take long to pull.
+      if (task.nodeId) attempt.wakeIn(BASELINE_TTL_MS);
+      if (stateOf(task) >= TaskState.ASSIGNED)
+        await memory.probes.rememberControls(
+          ask,
+          store.view((tx) => taskComparisons(tx, service, task)),
+        );
+      return;
+    }
+    const subject = store.view((tx) => stoppingSubject(tx, service, task));
+    if (!subject || memory.suspectsOutage) return;
+    memory.handoverAt ??= clock.monotonic();
+    attempt.wakeIn(Math.max(HANDOVER_TICK_MS, (clock.monotonic() - memory.handoverAt) / 5));
+    const asked = ask(subject).then((answer) => {
+      memory.suspectsOutage ||= typeof answer === 'object' && answer.text === '500';
+    });
+    await endsWithin(clock, HANDOVER_TICK_MS, asked, attempt.signal);
   }
 
   #try(
@@ -308,7 +331,7 @@ export class ResponseChecker implements Controller {
     const now = this.#components.clock.monotonic();
     const { trials, baseline } = this.#trafficOf(service.id);
     const entry = trials.get(id) ?? {
-      trial: new Trial(baseline, { timeoutMs, doubt }),
+      trial: new Trial(baseline, { timeoutMs, doubt, outageMs: probeLimits(service).starting }),
       startedAt: now,
     };
     trials.set(id, entry);

@@ -1,5 +1,5 @@
 import type { TaskResponses } from '../../../proto/gen/swarm/samples.ts';
-import { TRIAL_MS, UNAVAILABLE_FACTOR } from '../../model/thresholds.ts';
+import { TRIAL_MS } from '../../model/thresholds.ts';
 import {
   addCounts,
   type Counts,
@@ -51,6 +51,8 @@ export class Baseline {
 
 interface TrialInit {
   readonly timeoutMs: number;
+  /** Without a control group, failures may be those of an outage for so long. */
+  readonly outageMs: number;
   /** What the probe found. Then only clients' requests that succeed pass the task. */
   readonly doubt: string;
 }
@@ -101,7 +103,7 @@ export class Trial {
     this.#comparison.closeStrata(elapsedMs, isComplete);
     const hasControl = this.#recentOf('stable').requests > 0;
     const failure = hasControl ? this.#failure(isComplete) : this.#failureWithoutControl();
-    const earliestMs = hasControl ? 2 * TRIAL_MS : UNAVAILABLE_FACTOR * timeoutMs;
+    const earliestMs = hasControl ? 2 * TRIAL_MS : this.#init.outageMs;
     if (failure) return elapsedMs < earliestMs ? { kind: 'pending' } : { kind: 'failed', failure };
     const { requests } = this.#totals.canary;
     if (doubt && !this.#overrulesProbe())

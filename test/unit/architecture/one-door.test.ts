@@ -50,3 +50,16 @@ test('no other code that can find a volume removes or renames a tree, except its
     /removeTree|\brm(Sync)?\(/,
   );
 });
+
+test("only record.ts writes a service's releases, update status and previous spec", () => {
+  const fields = 'releases|updateStatus|canaryStatus|acceptedAnswers|previousSpec(Version)?';
+  // Stored objects are immutable, so a write is a literal that spreads the service.
+  const literal = String.raw`\{\s*\.\.\.(?:[^{};]|\{[^{};]*\})*,\s*(${fields})\s*[:,}]`;
+  const reset = String.raw`\b(${fields}): undefined`;
+  assert.deepEqual(filesWith(new RegExp(`${literal}|${reset}`), 'manager', 'swarmd'), [
+    'manager/model/releases/record.ts',
+  ]);
+  assert.deepEqual(filesWith(/(?<!function )\bwithReleases\(/, 'manager', 'swarmd'), [
+    'manager/workloads/releases/apply.ts',
+  ]);
+});

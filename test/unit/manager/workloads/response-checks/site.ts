@@ -3,7 +3,12 @@ import type { ProbeFailure, ProbeResponse } from '../../../../../manager/index.t
 import { isUpdating } from '../../../../../manager/model/releases/facts.ts';
 import { reportsResponses } from '../../../../../manager/model/routes/response-check.ts';
 import { imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
-import { byAge, isRunnable, isRunning } from '../../../../../manager/model/tasks/tasks.ts';
+import {
+  byAge,
+  isRunnable,
+  isRunning,
+  mayBeRunning,
+} from '../../../../../manager/model/tasks/tasks.ts';
 import { virtualHostOf } from '../../../../../manager/nodes/dispatcher/routes/virtual-host.ts';
 import { compileHost } from '../../../../../netdriver/proxy/config/index.ts';
 import { KnownTasks } from '../../../../../netdriver/proxy/known-tasks.ts';
@@ -28,6 +33,7 @@ export interface Request {
   readonly path: string;
   readonly h2c: boolean;
   readonly port?: number;
+  readonly taskId?: string;
   readonly cookie?: string | undefined;
 }
 
@@ -58,13 +64,17 @@ export class Site {
     });
     this.#watch = new ResponseWatch({ tasks: this.#tasks, onReadmitted: () => {} });
     plane.sendProbe = async ({ address, port, path, protocol, headers }) => {
-      const task = this.tasks.find(({ networks }) =>
-        networks.some((one) => one.addresses[0]?.startsWith(`${address}/`)),
-      );
+      // A task that was told to stop answers until it has.
+      const task = plane.store
+        .view((tx) => [...tx.all('task')].filter(mayBeRunning))
+        .find(({ networks }) =>
+          networks.some((one) => one.addresses[0]?.startsWith(`${address}/`)),
+        );
       if (!task) return 'unreachable';
       this.probes++;
       const response = this.app({
         image: imageOf(task.spec),
+        taskId: task.id,
         path,
         port,
         h2c: protocol === 'h2c',
@@ -88,7 +98,7 @@ export class Site {
   }
 
   get service(): Service {
-    return this.plane.store.view((tx) => [...tx.all('service')][0] as Service);
+    return this.plane.store.view((tx) => tx.find('service', { name: 'app_web' })[0] as Service);
   }
 
   /** Those that are meant to run, oldest first. */
