@@ -32,7 +32,7 @@ function verdictOf(
     );
   const baseline = new Baseline();
   baseline.add(reported(before));
-  const trial = new Trial(baseline, { outageMs: 150_000, timeoutMs: 30_000, doubt });
+  const trial = new Trial(baseline, { outageMs: 120_000, timeoutMs: 30_000, doubt });
   const hasControl = hasOldTask && countsOf(after).isTroubled(new Set(['t1']));
   for (let atMs = 2_000; atMs <= 120_000; atMs += 2_000) {
     trial.add('n1', { stable: reported(hasControl ? before : {}), canary: reported(after) }, atMs);
