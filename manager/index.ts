@@ -24,8 +24,6 @@ export { judge, judgeRollback } from './admission/policy/judge.ts';
 export { lacksRight, refuseViolations } from './admission/policy/refusals.ts';
 export type { KnownVolume } from './admission/policy/scope.ts';
 export { scopeOf } from './admission/policy/scope.ts';
-export { keptAllowListWarnings } from './admission/service/allow-lists.ts';
-export { keptRuleWarnings } from './admission/service/route-rollback.ts';
 export { objectsOverLimits, serviceWarnings } from './admission/stored-problems.ts';
 export { openBackup, type RestoreInit, restoreBackup } from './cluster/backup/restore-backup.ts';
 export type { ManagerInit, ManagerMode } from './cluster/startup/init.ts';
@@ -109,6 +107,7 @@ export { ownDiskWarnings, storageWarnings } from './health/findings/nodes/storag
 export { resolveTarget } from './health/findings/resolve-target.ts';
 export { scaleLimitOf } from './health/findings/services/autoscale-findings.ts';
 export { failedRelease } from './health/findings/services/canary-findings.ts';
+export { describeReleases } from './health/findings/services/describe-releases.ts';
 export type { DataPorts } from './leader/components.ts';
 export { Manager } from './manager.ts';
 export { latestVersion, namedFile, storedVersions } from './model/file-versions.ts';
@@ -128,7 +127,10 @@ export {
   owningStack,
   owningStackOfTask,
 } from './model/owners.ts';
-export { knownSpecs } from './model/releases/facts.ts';
+export {
+  knownSpecs,
+  rollbackTarget as serviceRollbackTarget,
+} from './model/releases/facts.ts';
 export { resolveLiveNode, resolveObject } from './model/resolve.ts';
 export { isRestricted } from './model/routes/access.ts';
 export { hostSourceOf } from './model/routes/certificates/host-certificate.ts';
@@ -216,3 +218,4 @@ export type {
 export { explainPlacement } from './workloads/scheduler/explain.ts';
 export { runsOnPlatform } from './workloads/scheduler/filters/platform.ts';
 export { updateDetail } from './workloads/services/operations.ts';
+export { pauseWarnings, releaseWarnings } from './workloads/services/release-warnings.ts';

@@ -1,16 +1,18 @@
 // Actions on services and jobs. Each renders nothing where it does not apply or is not allowed.
 
+import { useEffect } from 'preact/hooks';
 import type { ServiceRow } from '../../common/api/dashboard.ts';
 import type { ServiceObject, ServiceSpec } from '../../common/api/docker/objects.ts';
+import type { ServicePlan } from '../../common/api/stacks/stack.ts';
 import { incremented } from '../../common/formats/json/large-integer.ts';
 import { fieldChanges } from '../../common/stacks/spec-changes.ts';
 import { get, post } from '../api.ts';
 import { previousSpecOf, withRange } from '../state/autoscale.ts';
 import { plural } from '../state/format.ts';
-import { Pending } from '../ui/basics.tsx';
+import { Banner, ErrorMessage, Pending } from '../ui/basics.tsx';
 import { useAllowed } from '../ui/context.ts';
 import { FieldDiff } from '../ui/diff.tsx';
-import { useResource } from '../ui/requests.ts';
+import { useRequest, useResource } from '../ui/requests.ts';
 import { Action } from './action.tsx';
 
 interface Props {
@@ -134,12 +136,25 @@ export function RollBack({ service }: Props) {
 
 function RollbackPreview({ path }: { path: string }) {
   const { value, error } = useResource<ServiceObject>(path);
+  const plan = useRequest<ServicePlan>();
+  useEffect(() => {
+    if (value)
+      plan.start(() =>
+        post(`${path}/plan?version=${value.Version.Index}&rollback=previous`, value.Spec),
+      );
+  }, [value]);
   if (!value) return <Pending error={error} />;
   const fields = fieldChanges(value.Spec, previousSpecOf(value));
   return (
     <>
       <p>The service returns to its previous spec.</p>
       <FieldDiff fields={fields} />
+      {plan.value?.Warnings.map((warning) => (
+        <Banner key={warning} tone="warn">
+          {warning}
+        </Banner>
+      ))}
+      <ErrorMessage error={plan.error} />
       <input type="hidden" name="changes" value={JSON.stringify(fields)} />
     </>
   );

@@ -7,6 +7,7 @@ import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
 import { spacedBinarySize } from '../../common/formats/units.ts';
 import { commandLine } from '../../common/stacks/plan-values.ts';
 import { fieldChanges } from '../../common/stacks/spec-changes.ts';
+import { releaseFacts } from '../../common/workloads/release-facts.ts';
 import { Promote, Restart, RollBack, RunNow, Scale, StopOrStart } from '../actions/services.tsx';
 import { EditService } from '../editor/editor.tsx';
 import { Logs } from '../logs/logs.tsx';
@@ -136,6 +137,15 @@ function Summary({ service }: Props) {
             }}
           />
         </Card>
+        {value?.Releases && (
+          <Card title="Releases">
+            <Facts
+              facts={Object.fromEntries(
+                releaseFacts(value.Releases, (time) => new Date(time).toLocaleString()),
+              )}
+            />
+          </Card>
+        )}
         {changes.length > 0 && (
           <Card title="Last change">
             <div class="padded">

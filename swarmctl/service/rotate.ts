@@ -108,8 +108,13 @@ async function forEachService(
 
 /** False if the service no longer uses an older version. */
 async function updateService(context: Context, id: string, rotation: Rotation): Promise<boolean> {
-  const { Spec, Version } = await context.api.get<ServiceObject>(`/services/${id}`);
+  const { Spec, Version, Releases } = await context.api.get<ServiceObject>(`/services/${id}`);
   if (!uses(Spec, rotation.kind, rotation.older)) return false;
+  if (Releases?.Candidate?.Phase === 'held' && usesInTasks(Spec, rotation.kind, rotation.older)) {
+    context.err.write(
+      `WARNING: service ${Spec.Name} holds a rejected release, which is tried again with the new ${rotation.kind}. If it fails, run "swarmctl service rollback ${Spec.Name}" and repeat this command.\n`,
+    );
+  }
   const answer = await context.api.post<Warned>(`/services/${id}/update`, {
     query: { version: Version.Index, registryAuthFrom: 'spec' },
     body: withLatestInRoutes(withLatest(Spec, rotation), rotation),

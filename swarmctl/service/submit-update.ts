@@ -15,6 +15,13 @@ interface UpdateRequest {
   readonly headers?: Record<string, string>;
 }
 
+interface SubmitOptions {
+  readonly dryRun?: boolean;
+  readonly replicas?: number;
+  /** The warnings that the caller has printed. */
+  readonly warned?: readonly string[];
+}
+
 /**
  * Sends or plans an update of the service as it was `read`. A write by the autoscaler or a canary
  * in between is no conflict. Another spec is: a repeated rollback would restore a failed release.
@@ -23,7 +30,7 @@ export async function submitUpdate(
   context: Context,
   read: ServiceObject,
   request: UpdateRequest,
-  { dryRun, replicas }: { readonly dryRun?: boolean; readonly replicas?: number },
+  { dryRun, replicas, warned = [] }: SubmitOptions,
 ): Promise<void> {
   await requireSpecSupport(context, [request.body]);
   const path = `/services/${read.ID}`;
@@ -40,7 +47,10 @@ export async function submitUpdate(
       body: { ...request.body, ...(Mode && { Mode }) },
     };
     if (dryRun) return printServicePlan(context, `${path}/plan`, rebased);
-    printWarnings(context, await context.api.post<Warned>(`${path}/update`, rebased));
+    const answer = await context.api.post<Warned | undefined>(`${path}/update`, rebased);
+    printWarnings(context, {
+      Warnings: answer?.Warnings?.filter((one) => !warned.includes(one)) ?? [],
+    });
   };
   await retryStale(send, async () => {
     current = await context.api.get<ServiceObject>(path);

@@ -159,10 +159,14 @@ test('routes serve HTTPS on every node, and roll back with their service', { ski
   await assertResponse('https://shop.test/api/', /^host=/m);
   await assertResponse('http://shop.test/a?b=c', /^location: https:\/\/shop\.test\/a\?b=c\r?$/im);
 
-  await swarmctl('service update --route-rm shop.test --route-add store.test:80 shop');
+  await swarmctl(
+    'service update --skip-response-check --route-rm shop.test --route-add store.test:80 shop',
+  );
   await assertResponse('https://store.test/', /Welcome/);
   await converges(() => assertResponse('https://shop.test/', /^HTTP\S+ 404/));
-  await swarmctl('service rollback shop');
+  const rollback = await lab.tryExec(MANAGER, 'swarmctl', 'service', 'rollback', 'shop');
+  assert.equal(rollback.code, 0, rollback.stderr);
+  assert.match(rollback.stderr, /^Plan for service shop:.*shop\.test/s);
   await assertResponse('https://shop.test/', /Welcome/);
 });
 

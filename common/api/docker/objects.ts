@@ -3,6 +3,7 @@
 import type { ObjectOwner } from '../access/owners.ts';
 import type { DataPathSpec, DataPathStatus } from '../cluster/data-path.ts';
 import type { TaskReasonName } from '../health/task-reason.ts';
+import type { ServiceReleases } from '../workloads/releases.ts';
 import type { AutoscaleStatus, CanaryStatus } from '../workloads/service-policies.ts';
 import type {
   Driver,
@@ -212,6 +213,7 @@ export interface ServiceObject extends Versioned {
   /** Not Docker's: it is scaled to zero until the next routed request. */
   readonly Sleeping?: boolean;
   readonly CanaryStatus?: CanaryStatus;
+  readonly Releases?: ServiceReleases;
   readonly AutoscaleStatus?: AutoscaleStatus;
   readonly Endpoint?: {
     readonly Spec?: EndpointSpec;

@@ -1,5 +1,6 @@
 /** The response of `GET /findings`: what is wrong in a swarm, since when, and what to do. */
 import { capitalize } from '../../base/text.ts';
+import type { ServiceReleases } from '../workloads/releases.ts';
 
 /** Stable: programs match on these. docs/reference/findings.md describes each. */
 export type FindingKind =
@@ -69,6 +70,7 @@ export type FindingKind =
   | 'cron-suspended'
   // Updates.
   | 'updating'
+  | 'release-failing'
   | 'update-paused'
   | 'update-rolled-back'
   | 'deploy-failed'
@@ -231,7 +233,7 @@ export interface Diagnosis {
   readonly object: ObjectRef;
   /** The object's state in a few words: `2/3 tasks running`. */
   readonly status: string;
-  /** Whether a service or host answers. Absent for other objects, and if nothing is meant to run. */
+  /** Whether a service or host answers. Absent for other objects, if nothing is meant to run, and if it is unknown. */
   readonly serving?: boolean;
   /** Absent before 0.4.0, like `parts` and `stableAfterMs`. */
   readonly verdict?: Verdict;
@@ -239,6 +241,8 @@ export interface Diagnosis {
   readonly parts?: readonly PartVerdict[];
   /** For a service or task: how long it must keep running before a command reports success. */
   readonly stableAfterMs?: number;
+  /** Only for a service. */
+  readonly releases?: ServiceReleases;
   /** Only for a host. */
   readonly checks?: readonly Check[];
   /** Most severe first. Empty for a healthy object. */

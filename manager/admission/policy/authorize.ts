@@ -80,11 +80,12 @@ export function authorizeServiceUpdate(actor: Actor, request: UpdateServiceReque
   }
 
   const spec = required(request, 'spec');
-  if (onlyScalesOrRestarts(stored, spec)) return;
+  if (onlyScalesOrRestarts(stored, spec) && !request.skipsResponseCheck) return;
   const mayDeploy = isAllowed(caller, 'deploy', owningStack('service', service));
   // Scaling that lost a race with an update gets the error on which clients retry.
   if (!mayDeploy || onlyScalesOrRestarts(previousSpec, spec)) refuseStale(service, version);
-  if (!mayDeploy) throw lacksRight(caller, 'deploy', `change service ${name}`);
+  const action = request.skipsResponseCheck ? 'skip the response check of' : 'change';
+  if (!mayDeploy) throw lacksRight(caller, 'deploy', `${action} service ${name}`);
   const subject = subjectOf(withClientRoutes(tx, spec, stored));
   // The stored spec's privileges do not count: they would pass to code that the caller chose.
   refuseViolations(caller, `update service ${name}`, judge(scopeOf(tx, caller), subject));

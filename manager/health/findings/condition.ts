@@ -19,7 +19,10 @@ export interface Condition extends Finding {
 
 /** A diagnosis that has yet to be sorted, judged and limited. */
 export interface Examination
-  extends Pick<Diagnosis, 'object' | 'status' | 'serving' | 'checks' | 'stableAfterMs'> {
+  extends Pick<
+    Diagnosis,
+    'object' | 'status' | 'serving' | 'checks' | 'stableAfterMs' | 'releases'
+  > {
   readonly findings: readonly Condition[];
 }
 

@@ -28,6 +28,7 @@ import { quorumFinding } from './nodes/manager-findings.ts';
 import { diagnoseNode } from './nodes/node-findings.ts';
 import { type DiagnoseComponents, Pass } from './pass.ts';
 import type { Target } from './resolve-target.ts';
+import { describeReleases } from './services/describe-releases.ts';
 import { ownerFindings } from './services/owner-findings.ts';
 import { diagnoseService, needsNodes } from './services/service-findings.ts';
 import { diagnoseStack } from './services/stack-findings.ts';
@@ -75,7 +76,10 @@ export async function diagnose(
 async function diagnoseTarget(pass: Pass, target: Target, probes?: HostProbes): Promise<Result> {
   if (target.type === 'host') return diagnoseHost(pass, target, probes);
   if (target.type === 'stack') return stackResult(pass, target.name);
-  if (target.type === 'service') return serviceResult(pass, target.service);
+  if (target.type === 'service') {
+    const releases = await pass.step(({ tx }) => describeReleases(tx, target.service));
+    return { ...(await serviceResult(pass, target.service)), ...(releases && { releases }) };
+  }
   if (target.type === 'node') return nodeResult(pass, target.node);
   if (stateOf(target.task) === TaskState.PENDING) await pass.loadAllNodes();
   return pass.step((context) => diagnoseTask(context, target.task));

@@ -91,6 +91,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'cron-suspended': { ...spec, isIdle: true },
 
   updating: { ...spec, isTransient: true },
+  'release-failing': application,
   'update-paused': { ...application, ...alert('update-failed', 0) },
   'update-rolled-back': { ...application, ...alert('update-failed', 0) },
   'deploy-failed': { ...application, ...alert('deploy-failed', 0) },

@@ -12,6 +12,7 @@ import { withoutCredentials } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { writeCreation, writeUpdate } from '../../workloads/services/operations.ts';
+import { releaseWarnings } from '../../workloads/services/release-warnings.ts';
 import { changeOf, replacesTasks } from './plan-service.ts';
 
 /** Rehearses a service's creation or update in a draft. Throws what that request would throw. */
@@ -39,6 +40,7 @@ export async function planServiceWrite(
     },
     warnings: [
       ...stateWarnings(current),
+      ...(current && update ? releaseWarnings(draft, current, planned, update) : []),
       ...serviceWarnings(draft, planned.spec),
       ...openedPortWarnings(draft, [current?.spec], 'service')(planned.spec),
     ],

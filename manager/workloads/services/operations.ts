@@ -194,7 +194,10 @@ function rollbackOf(
   const { spec: target, version } = rollbackTarget(stored, restoresRelease) ?? {};
   if (!target || (restoresRelease && !changesRelease(spec, target))) {
     const lacking = restoresRelease ? 'an earlier release' : 'a previous spec';
-    throw failedPrecondition(`service ${id} does not have ${lacking}`);
+    throw failedPrecondition(
+      `service ${id} does not have ${lacking}`,
+      restoresRelease ? 'To run another version, update the service with --image.' : undefined,
+    );
   }
   const kind = restoresAccess ? 'whole' : 'manual';
   const scaled = restoresRelease ? withReplicas(target, replicasOf(spec) ?? 0) : target;

@@ -7,6 +7,7 @@ import { addInspect } from '../../output/inspect.ts';
 import { printService } from '../../output/objects/service-pretty.ts';
 import { removeEach } from '../../output/remove.ts';
 import { waitUntilConverged, waitUntilScaled } from '../../service/progress/progress.ts';
+import { isHalted, waitedForSetting } from '../../service/progress/setting.ts';
 import { waitForServiceRoutes } from '../../service/routes.ts';
 import { refuseManualScale } from '../../service/spec/policy-flags.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
@@ -37,7 +38,7 @@ export function register(service: Command, context: Context): void {
 }
 
 async function scale(context: Context, pairs: readonly string[], flags: { detach?: boolean }) {
-  const scaled = new Map<string, ServiceObject>();
+  const scaled = new Map<string, { before: ServiceObject; spec: ServiceObject['Spec'] }>();
   await forEachName(context, pairs, async (pair) => {
     const [name, count] = parseScale(pair);
     const service = await context.api.get<ServiceObject>(pathOf(name));
@@ -50,12 +51,16 @@ async function scale(context: Context, pairs: readonly string[], flags: { detach
       : { Replicated: { Replicas: count } };
     const spec = { ...service.Spec, Mode };
     refuseManualScale(service, count);
-    await submitUpdate(context, service, { body: spec }, { replicas: count });
+    // A write that changes nothing would retry the halted update.
+    if (!isHalted(service) || count !== mode?.Replicated?.Replicas)
+      await submitUpdate(context, service, { body: spec }, { replicas: count });
     print(context, `${name} scaled to ${count}`);
-    scaled.set(service.ID, { ...service, Spec: spec });
+    scaled.set(service.ID, { before: service, spec });
   });
   if (flags.detach) return;
-  for (const [id, { Spec: spec, CanaryStatus }] of scaled) {
+  for (const [id, { before, spec }] of scaled) {
+    if (await waitedForSetting(context, before)) continue;
+    const { CanaryStatus } = before;
     if (CanaryStatus && isCanaryActive(CanaryStatus)) await waitUntilScaled(context, id);
     else await waitUntilConverged(context, id);
     await waitForServiceRoutes(context, id, { spec }, { quiet: true });

@@ -7,6 +7,7 @@ import type {
   TaskTemplate,
   Ulimit,
 } from '../../../common/api/docker/objects.ts';
+import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { splitPair } from '../../../common/base/text.ts';
 import { incremented } from '../../../common/formats/json/large-integer.ts';
 import { CliError } from '../../base/cli-error.ts';
@@ -15,13 +16,15 @@ import { environment } from '../../options/environment.ts';
 import { parseMount } from '../../options/mount.ts';
 import { collect, collectParsed, toMap } from '../../options/parse.ts';
 import { type PortRemoval, parsePortRemoval, parsePublish } from '../../options/publish.ts';
-import { RESTORE_ACCESS, type RestoreAccessFlag } from '../../options/restore-access.ts';
+import { RESTORE_ACCESS } from '../../options/restore-access.ts';
 import { type Context, print } from '../../output/context.ts';
 import { hasRoutes } from '../../output/objects/routes.ts';
 import { DRY_RUN } from '../../service/dry-run.ts';
 import { type FileKind, usedVersionNames } from '../../service/file-versions.ts';
 import { authHeaders, pinImage } from '../../service/pin-image.ts';
 import { waitUntilConverged } from '../../service/progress/progress.ts';
+import { waitedForSetting } from '../../service/progress/setting.ts';
+import { rollback } from '../../service/rollback.ts';
 import {
   applyRouteFlags,
   takeRoutesQuery,
@@ -61,6 +64,7 @@ import { applyPolicyFlags, refuseManualScale } from '../../service/spec/policy-f
 import { applyCommonFlags } from '../../service/spec/spec.ts';
 import { hostLine, type Preference, parsePreference } from '../../service/spec/values.ts';
 import { submitUpdate } from '../../service/submit-update.ts';
+import { requireSupport } from '../../service/support.ts';
 import { withRoutedOrder } from '../../service/update-order.ts';
 import { printWarnings } from '../../service/warnings.ts';
 
@@ -69,6 +73,7 @@ interface UpdateFlags extends CommonFlags {
   force?: boolean;
   image?: string;
   rollback?: boolean;
+  skipResponseCheck?: boolean;
   configAdd: FileFlag[];
   genericResourceAdd: GenericResource[];
   mountAdd: Record<string, unknown>[];
@@ -108,6 +113,10 @@ export function register(service: Command, context: Context): void {
     .option('--force', 'redeploy the tasks even if the spec is unchanged')
     .option('--image <image>', 'new image for the tasks')
     .option('--rollback', 'roll back to the previous spec')
+    .option(
+      '--skip-response-check',
+      'do not check the responses of this release; alone, accept a rejected release that is held',
+    )
     .option('--cap-add <capability>', 'add a Linux capability', collect, [])
     .option('--cap-drop <capability>', 'drop a Linux capability', collect, [])
     .option('--config-add <config>', 'add a config', collectParsed(parseFile), [])
@@ -172,12 +181,18 @@ export function register(service: Command, context: Context): void {
     .option('-d, --detach', 'return without waiting for the service to converge')
     .option(...DRY_RUN)
     .option('-q, --quiet', 'do not print progress')
+    .option(
+      '--release',
+      'restore the earlier release, even after a scale or another setting; keeps the replica count',
+    )
     .option(...RESTORE_ACCESS)
     .action((name: string, flags) => rollback(context, name, flags));
 }
 
 async function update(context: Context, name: string, given: UpdateFlags): Promise<void> {
   if (given.rollback) return rollback(context, name, given);
+  if (given.skipResponseCheck)
+    await requireSupport(context, RELEASES_FEATURE_LEVEL, '--skip-response-check');
   const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
   const container = service.Spec.TaskTemplate.ContainerSpec;
   const flags = {
@@ -197,39 +212,24 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
   if (flags.replicas !== undefined) refuseManualScale(service, flags.replicas, changed);
   const resolve = flags.image !== undefined && flags.resolveImage !== false;
   const request = {
-    query: { registryAuthFrom: 'spec', ...takeRoutesQuery(flags) },
+    query: {
+      registryAuthFrom: 'spec',
+      ...takeRoutesQuery(flags),
+      ...(flags.skipResponseCheck && { skipResponseCheck: '1' }),
+    },
     body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
   };
   await submitUpdate(context, service, request, flags);
   if (flags.dryRun) return;
   print(context, name);
-  if (flags.detach) return;
+  if (flags.detach || (await waitedForSetting(context, service, flags))) return;
   await waitUntilConverged(context, service.ID, flags, service).catch(async (error: unknown) => {
     if (hasRoutes(changed) || hasRoutes(service.Spec))
       await waitForRestoredRoutes(context, service.ID);
     throw error;
   });
   await waitForServiceRoutes(context, service.ID, { spec: changed, replaced: service.Spec }, flags);
-}
-
-async function rollback(
-  context: Context,
-  name: string,
-  flags: CommonFlags & RestoreAccessFlag,
-): Promise<void> {
-  const service = await context.api.get<ServiceObject>(`/services/${encodeURIComponent(name)}`);
-  const request = {
-    query: { rollback: 'previous', ...(flags.restoreAccess && { restoreAccess: '1' }) },
-    body: service.Spec,
-  };
-  await submitUpdate(context, service, request, flags);
-  if (flags.dryRun) return;
-  print(context, name);
-  if (flags.detach) return;
-  await waitUntilConverged(context, service.ID, flags);
-  const { Spec } = await context.api.get<ServiceObject>(`/services/${service.ID}`);
-  await waitForServiceRoutes(context, service.ID, { spec: Spec, replaced: service.Spec }, flags);
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0, Allow: [] };

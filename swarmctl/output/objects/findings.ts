@@ -5,12 +5,13 @@ import {
   type Finding,
   type ObjectRef,
 } from '../../../common/api/health/findings.ts';
+import { releaseFacts } from '../../../common/workloads/release-facts.ts';
 import { ago } from '../human.ts';
 import { escapeLine } from '../text-output.ts';
 import { wrapped } from '../wrap.ts';
 
 export function diagnosisLines(
-  { object, status, serving, verdict, checks = [], findings, omitted }: Diagnosis,
+  { object, status, serving, verdict, checks = [], releases = {}, findings, omitted }: Diagnosis,
   now: number,
 ): string[] {
   // A daemon before 0.4.0 gives no verdict.
@@ -19,6 +20,10 @@ export function diagnosisLines(
   const note = state || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
   const lines = [escapeLine(`${title(object)}${state}: ${status}${note}`)];
   lines.push(...checks.flatMap(checkLines));
+  for (const [label, text] of releaseFacts(releases, (time) => ago(time, now))) {
+    // A finding gives the cause.
+    if (label !== 'Cause') lines.push(...wrappedWithCommands(text, `  ${label}:`.padEnd(13)));
+  }
   for (const finding of findings) {
     const isOwn = finding.object.type === object.type && finding.object.id === object.id;
     lines.push('', ...findingLines(finding, now, { named: !isOwn }));

@@ -5,8 +5,10 @@ import type {
   UpdateConfig,
 } from '../../../common/api/docker/objects.ts';
 import { binarySize } from '../../../common/formats/units.ts';
+import { releaseFacts } from '../../../common/workloads/release-facts.ts';
 import { type Context, print } from '../context.ts';
 import { ago } from '../human.ts';
+import { escapeLine } from '../text-output.ts';
 import { comparisonTable, phaseText, verdictText } from './canary.ts';
 import { routesOf } from './routes.ts';
 
@@ -28,6 +30,7 @@ export async function printService(context: Context, service: ServiceObject): Pr
     ...autoscaleLines(service),
     ...listLines('Warnings:', service.Warnings ?? []),
     ...updateStatusLines(service),
+    ...releaseLines(service),
     ...canaryLines(service),
     'Placement:',
     ...listLines(' Constraints:', placement?.Constraints ?? []),
@@ -102,6 +105,15 @@ function canaryLines({ CanaryStatus: status }: ServiceObject): string[] {
 function updateStatusLines({ UpdateStatus: status }: ServiceObject): string[] {
   if (!status?.State) return [];
   return ['UpdateStatus:', ` State:\t\t${status.State}`, ` Message:\t${status.Message ?? ''}`];
+}
+
+function releaseLines({ Releases }: ServiceObject): string[] {
+  if (!Releases) return [];
+  const facts = releaseFacts(Releases, (time) => ago(time, Date.now()));
+  return [
+    'Releases:',
+    ...facts.map(([label, text]) => ` ${`${label}:`.padEnd(7)}\t${escapeLine(text)}`),
+  ];
 }
 
 function updateLines(title: string, config: UpdateConfig | undefined): string[] {

@@ -15,8 +15,15 @@ import { printVolumeNotes, volumeWaitLines } from '../../output/objects/volume-n
 import { printWarnings } from '../warnings.ts';
 import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
 import { warnOfCutRequests } from './cut-requests.ts';
-import { fetchDiagnosis, stableAfterMs } from './findings.ts';
+import {
+  describeFinding,
+  fetchDiagnosis,
+  LastingErrors,
+  serviceFindings,
+  stableAfterMs,
+} from './findings.ts';
 import { fetchJob, jobProgress } from './jobs.ts';
+import { ReleaseWatch } from './release-watch.ts';
 import {
   checkNotRolledBack,
   checkServing,
@@ -58,6 +65,7 @@ export async function waitUntilConverged(
     screen,
     ({ ID }) => before !== undefined && ID !== before.CanaryStatus?.ID,
   );
+  const release = new ReleaseWatch(context, before);
   let convergedAt: number | undefined;
   for (;;) {
     const began = performance.now();
@@ -66,6 +74,7 @@ export async function waitUntilConverged(
     if (isJob(service) && hasSchedule(service.Spec.Labels)) {
       return screen.show([`next run: ${nextRunText(await fetchJob(context, serviceId))}`]);
     }
+    printAbove(context, screen, await release.next(service, began));
     const live = await canary.next(service);
     canary.throwIfCancelled();
     if (canary.phase === 'awaiting_promotion') return;
@@ -129,6 +138,13 @@ export async function waitUntilConverged(
   }
 }
 
+/** The next redraw of the progress would erase lines below it. */
+function printAbove(context: Context, screen: Lines, Warnings: readonly string[]): void {
+  if (Warnings.length === 0) return;
+  if (context.isTerminal) screen.show([]);
+  printWarnings(context, { Warnings });
+}
+
 /** As in Docker, a service's own `--update-monitor` applies in full. */
 async function verifyPeriodMs({ api }: Context, { ID, Spec }: ServiceObject): Promise<number> {
   const monitorNs = Spec.UpdateConfig?.Monitor;
@@ -137,9 +153,14 @@ async function verifyPeriodMs({ api }: Context, { ID, Spec }: ServiceObject): Pr
   return stableAfterMs(await fetchDiagnosis(api, 'service', ID).catch(() => undefined));
 }
 
-/** During a canary, scaling waits for the number of tasks, and not for the verdict. */
-export async function waitUntilScaled(context: Context, serviceId: string): Promise<void> {
-  const screen = new Lines(context);
+/** During a canary or a halted update, scaling waits for the number of tasks, and not for the verdict. */
+export async function waitUntilScaled(
+  context: Context,
+  serviceId: string,
+  options: { readonly quiet?: boolean } = {},
+): Promise<void> {
+  const screen = new Lines(context, options);
+  const errors = new LastingErrors();
   const query = { ...filtersQuery([`id=${serviceId}`]), status: true };
   for (;;) {
     const [service] = await read<ServiceObject[]>(context, '/services', query);
@@ -147,6 +168,12 @@ export async function waitUntilScaled(context: Context, serviceId: string): Prom
     const { RunningTasks: done = 0, DesiredTasks: wanted = 0 } = service.ServiceStatus ?? {};
     screen.show([overallLine(service, { done, wanted }, '')]);
     if (done === wanted) return;
+    const findings = await serviceFindings(context.api, serviceId);
+    const error = errors.observe(
+      findings.filter(({ kind, task }) => task && kind !== 'update-paused'),
+      performance.now(),
+    );
+    if (error) throw new CliError(`only ${done} of ${wanted} tasks run: ${describeFinding(error)}`);
     await delay(CANARY_POLL_MS);
   }
 }
@@ -182,7 +209,10 @@ async function canaryStartLines(
 }
 
 /** Waits for the end of the rollback first. */
-function throwIfCanaryFailed({ Spec, UpdateStatus }: ServiceObject, canary: CanaryWatch): void {
+function throwIfCanaryFailed(
+  { Spec, UpdateStatus, Releases }: ServiceObject,
+  canary: CanaryWatch,
+): void {
   if (canary.phase !== 'failed' || UpdateStatus?.State === 'rollback_started') return;
   const outcome =
     UpdateStatus?.State === 'rollback_completed'
@@ -192,7 +222,8 @@ function throwIfCanaryFailed({ Spec, UpdateStatus }: ServiceObject, canary: Cana
     ? []
     : ['The restored spec has no canary policy: give --canary again with the next update.'];
   const logs = `For the new version's last log lines, run "swarmctl why ${Spec.Name}".`;
-  throw new CliError([outcome, ...canary.failureLines(), logs, ...notes].join('\n'));
+  const loss = Releases?.RolledBack?.Loss ?? [];
+  throw new CliError([outcome, canary.failureLines(), loss, logs, notes].flat().join('\n'));
 }
 
 /** A command does not wait for the tasks that the autoscaler adds: they may never find a node. */

@@ -62,7 +62,9 @@ function clean(value: unknown, surroundings: Surroundings): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([key, field]) => !isVolumeStatus(key, field) && !isOwner(key, field))
+      .filter(
+        ([key, field]) => !isVolumeStatus(key, field) && !isOwner(key, field) && key !== 'Releases',
+      )
       .map(([key, field]) => [
         withPlaceholders(key, surroundings),
         isChanging(key, field) ? `<${typeof field}>` : clean(field, surroundings),

@@ -50,10 +50,12 @@ export async function diagnoseHost(
     tasks: await checkAllTasks(pass, facts.selected),
   };
   const findings = CHECK_NAMES.flatMap((name) => outcomes[name].findings);
+  const serving = !findings.some((one) => one.serving === false);
+  const isUnknown = serving && findings.some((one) => one.kind === 'update-paused' && !one.serving);
   return {
     object: facts.object,
     status: plural(facts.selected.length, 'route'),
-    serving: !findings.some(({ serving }) => serving === false),
+    ...(!isUnknown && { serving }),
     checks: CHECK_NAMES.map((name) => checkOf(name, outcomes[name])),
     findings,
   };

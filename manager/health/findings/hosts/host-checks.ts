@@ -26,6 +26,7 @@ import {
   refusalFinding,
 } from '../routes/route-findings.ts';
 import { diagnoseTasks } from '../services/service-findings.ts';
+import { servesClients } from '../services/update-findings.ts';
 import { type Outcome, skipped } from './check.ts';
 import { addRouteAdvice } from './resolve-host.ts';
 
@@ -136,10 +137,12 @@ export function tasksCheck(context: Context, target: ServiceRoute): Outcome {
   const problems = diagnoseTasks(context, service, serving).findings.filter(
     ({ severity }) => severity !== 'info',
   );
+  const serves = !serving.serves || servesClients(context, service, serving);
+  if (!fault && serves === undefined) return { summary, findings: problems };
   if (!fault) {
     return {
       summary,
-      findings: problems.map((one) => ({ ...one, severity: 'warning', serving: true })),
+      findings: problems.map((one) => ({ ...one, severity: 'warning', serving: serves === true })),
     };
   }
   const causes = problems.map((one) => ({ ...one, serving: false }));

@@ -12,13 +12,16 @@ import {
   CanaryComparison_Verdict as Verdict,
 } from '../../../../proto/gen/swarm/canary.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
+import { TaskReason } from '../../../../proto/gen/swarm/types.ts';
 import {
   activeCanary,
   hasStableVersion,
   splitsRequests,
   stepShare,
 } from '../../../model/services/canary.ts';
+import { reasonOf } from '../../../model/tasks/reason.ts';
 import { byAge, endedByItself } from '../../../model/tasks/tasks.ts';
+import { responseAdvice } from '../../../workloads/services/release-advice.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { evidenceOf, serviceRef, timestamp } from '../describe.ts';
@@ -61,6 +64,8 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
   const state = hasStableVersion(service)
     ? 'The old tasks still run'
     : 'The release was rolled back';
+  const remedy =
+    quoted && reasonOf(quoted) === TaskReason.BAD_RESPONSES ? ` ${responseAdvice(service)}` : '';
   return {
     kind: 'canary-failed',
     severity: hasEndedRecently(canary, now) ? 'warning' : 'info',
@@ -69,7 +74,7 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
     summary: `the canary failed at ${stepShare(canary)}%: ${failureReason(canary)}`,
     alertSummary: alertSummary(canary, comparison),
     details: comparison ? figureLines(comparison) : [],
-    advice: `${state}. Fix the cause and release again.`,
+    advice: `${state}. Fix the cause and release again.${remedy}`,
     task: quoted && evidenceOf(tx, quoted),
   };
 }

@@ -33,7 +33,7 @@ import { requestsCutFinding } from '../tasks/task-notices.ts';
 import { waitingRun } from '../tasks/waiting-runs.ts';
 import { autoscaleFinding, frozenFinding } from './autoscale-findings.ts';
 import { canaryFinding } from './canary-findings.ts';
-import { updateFinding } from './update-findings.ts';
+import { servesClients, updateFinding } from './update-findings.ts';
 
 type Slots = readonly (readonly Task[])[];
 
@@ -63,7 +63,9 @@ export function diagnoseWorkload(context: Context, service: Service): Examinatio
   const serving = servingOf(context.tx, service);
   const { status, findings } = diagnoseTasks(context, service, serving);
   const ofRoutes = routeFindings(context, service, serving);
-  const serves = ofRoutes.some((one) => one.serving === false) ? false : serving.serves;
+  const serves = ofRoutes.some((one) => one.serving === false)
+    ? false
+    : servesClients(context, service, serving);
   const verdict = serves === undefined ? {} : { serving: serves };
   const namesPort = findings.some(
     ({ kind, severity }) => kind === 'not-listening' && severity === 'error',
@@ -121,7 +123,7 @@ export function diagnoseTasks(
   );
   const findings = [
     ofCanary,
-    updateFinding(context, service) ?? [],
+    updateFinding(context, service, serving) ?? [],
     autoscaleFinding(service) ?? frozenFinding(context.tx, service) ?? [],
     missingTasksFinding(context, service, slots) ?? [],
     noReplicasFinding(service) ?? [],

@@ -1,78 +1,119 @@
 import type { Finding } from '../../../../common/api/health/findings.ts';
-import { failedTaskIdOf, rollbackObstacleOf } from '../../../../common/workloads/update-message.ts';
-import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
+import type { Service } from '../../../../proto/gen/swarm/objects.ts';
+import {
+  type Failure,
+  Rollout_Kind as RolloutKind,
+  Rollout_State as RolloutState,
+} from '../../../../proto/gen/swarm/releases.ts';
 import { Stack_State as StackState } from '../../../../proto/gen/swarm/stacks.ts';
-import { UpdateStatus_UpdateState as UpdateState } from '../../../../proto/gen/swarm/types.ts';
-import { isUpdatePaused, rolloutOf } from '../../../model/releases/facts.ts';
+import { isRejected, isUpdatePaused, rolloutOf } from '../../../model/releases/facts.ts';
+import { recordOf } from '../../../model/releases/record.ts';
 import { activeCanary, failedCanary } from '../../../model/services/canary.ts';
+import { isOld } from '../../../model/services/dirty.ts';
+import { type Serving, servingOf } from '../../../model/serving.ts';
 import { culpritOf } from '../../../model/tasks/reason.ts';
-import { byAge, endedByItself } from '../../../model/tasks/tasks.ts';
+import { endedByItself } from '../../../model/tasks/tasks.ts';
 import { ROLLED_BACK_ALERT_MS } from '../../../model/thresholds.ts';
 import { stackOf } from '../../../store/index-keys.ts';
+import {
+  failureAdvice,
+  isResponseFailure,
+  responseAdvice,
+} from '../../../workloads/services/release-advice.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { evidenceOf, serviceRef, timestamp } from '../describe.ts';
 import { failureCause } from '../tasks/failure-cause.ts';
+import { causeOf } from './describe-releases.ts';
 
-export function updateFinding(context: Context, service: Service): Condition | undefined {
-  const { updateStatus: status } = service;
-  if (!status) return undefined;
+export function updateFinding(
+  context: Context,
+  service: Service,
+  serving: Serving = servingOf(context.tx, service),
+): Condition | undefined {
+  const { rollout, candidate } = recordOf(service);
+  if (!rollout) return undefined;
   // A canary has its own findings.
-  if (activeCanary(service) || (failedCanary(service) && !isUpdatePaused(service)))
+  if (
+    activeCanary(service) ||
+    (failedCanary(service) && !isUpdatePaused(service) && !candidate?.isExposed)
+  )
     return undefined;
+  const { state, failure } = rollout;
+  const isRollback = rollout.kind === RolloutKind.ROLLBACK;
   const object = serviceRef(service);
-  const since = timestamp(status.startedAt?.getTime());
+  const since = timestamp(rollout.startedAt?.getTime());
   const base = { object, since, details: [], advice: '', isMuted: isMuted(context, service) };
-  switch (status.state) {
-    case UpdateState.UPDATING:
-      return { ...base, kind: 'updating', severity: 'info', summary: 'an update is in progress' };
-    case UpdateState.PAUSED:
-    case UpdateState.ROLLBACK_PAUSED: {
-      const isRollback = status.state === UpdateState.ROLLBACK_PAUSED;
-      const summary = `the ${isRollback ? 'rollback' : 'update'} is paused`;
-      return {
-        ...base,
-        kind: 'update-paused',
-        severity: 'error',
-        summary,
-        details: [status.message],
-        advice: pauseAdvice(service, isRollback),
-        ...blame(context, service, summary),
-      };
-    }
-    case UpdateState.ROLLBACK_STARTED:
-    case UpdateState.ROLLBACK_COMPLETED: {
-      const isDone = status.state === UpdateState.ROLLBACK_COMPLETED;
-      const summary = `the last update ${isDone ? 'was' : 'is being'} rolled back`;
-      const finding = { ...base, kind: 'update-rolled-back', summary } as const;
-      const cause = blame(context, service, summary);
-      if (!cause) return { ...finding, severity: 'info' };
-      const advice = 'The service has its previous spec. Fix the cause and update it again.';
-      return { ...finding, ...cause, severity: 'warning', advice };
-    }
-    default:
-      return undefined;
+  if (state === RolloutState.PAUSED) {
+    const summary = `the ${isRollback ? 'rollback' : 'update'} is paused`;
+    const cause = failure ? blame(context, service, failure, summary) : { summary, details: [] };
+    const details = [...cause.details, ...heldDetails(context, service, serving)];
+    const advice = failureAdvice(context.tx, service);
+    return { ...base, ...cause, kind: 'update-paused', severity: 'error', details, advice };
   }
+  if (isRollback) {
+    const summary = `the last update ${state === RolloutState.DONE ? 'was' : 'is being'} rolled back`;
+    const finding = { ...base, kind: 'update-rolled-back', summary } as const;
+    if (!failure) return { ...finding, severity: 'info' };
+    const advice = `The service has its previous spec. ${failureAdvice(context.tx, service)}`;
+    return {
+      ...finding,
+      ...blame(context, service, failure, summary),
+      severity: 'warning',
+      advice,
+    };
+  }
+  // Tasks that do not listen yet have their own findings.
+  if (candidate?.isExposed && serving.serves) {
+    return {
+      ...base,
+      kind: 'release-failing',
+      // Commands stop waiting for a lasting error, and the release may need all of its time.
+      severity: 'warning',
+      summary: `clients reach a release that has not passed its check: ${candidate.doubt}`,
+      advice: `Wait if it is starting or migrating data, or run "swarmctl service rollback ${object.name}". ${responseAdvice(service)}`,
+    };
+  }
+  if (state === RolloutState.DONE) return undefined;
+  const details = candidate?.doubt ? [candidate.doubt] : [];
+  return {
+    ...base,
+    kind: 'updating',
+    severity: 'info',
+    summary: 'an update is in progress',
+    details,
+  };
 }
 
-function pauseAdvice(service: Service, isRollback: boolean): string {
-  const { name } = serviceRef(service);
-  const stack = stackOf('service', service);
-  if (service.isRestart) {
-    const command = stack ? `stack restart -p ${stack} ${name}` : `service update --force ${name}`;
-    return `Fix the cause and run "swarmctl ${command}".`;
-  }
-  const canRollBack =
-    !isRollback && service.previousSpec && !rollbackObstacleOf(service.updateStatus);
-  const rollBack = canRollBack ? `, or run "swarmctl service rollback ${name}"` : '';
-  return `Fix the cause and update the service again${rollBack}.`;
+/**
+ * `serving.serves`, with what the response check knows. Undefined while only a release that was
+ * rejected for its responses runs: no probe has asked it since.
+ */
+export function servesClients(
+  { tx }: Context,
+  service: Service,
+  { serves, tasks }: Serving,
+): boolean | undefined {
+  const { candidate } = recordOf(service);
+  if (!serves || !candidate) return serves;
+  if (candidate.isExposed) return false;
+  if (candidate.holdsTargets || !isResponseFailure(tx, service, candidate.failure)) return true;
+  return [...tasks].some((task) => isOld(tx, service, task)) || undefined;
+}
+
+function heldDetails({ tx }: Context, service: Service, { tasks }: Serving): string[] {
+  const { failure, holdsTargets } = recordOf(service).candidate ?? {};
+  if (!failure || holdsTargets || tasks.size === 0) return [];
+  const own = [...tasks].filter((task) => !isOld(tx, service, task)).length;
+  if (own === tasks.size) return ['Only the rejected release runs.'];
+  return [`Running tasks with the rejected release: ${own} of ${tasks.size}.`];
 }
 
 /** The alert of a stack's failed deploy stands for the updates of its services. */
 function isMuted({ tx, now }: Context, service: Service): boolean {
-  const { state, completedAt } = service.updateStatus ?? {};
+  const { state, completedAt } = rolloutOf(service) ?? {};
   if (
-    state === UpdateState.ROLLBACK_COMPLETED &&
+    state === RolloutState.DONE &&
     Math.abs(now - (completedAt?.getTime() ?? 0)) > ROLLED_BACK_ALERT_MS
   )
     return true;
@@ -85,47 +126,30 @@ function isMuted({ tx, now }: Context, service: Service): boolean {
 function blame(
   context: Context,
   service: Service,
+  failure: Failure,
   summary: string,
-): Pick<Finding, 'summary' | 'details' | 'task' | 'culprit'> | undefined {
-  const targetFailure = rolloutOf(service)?.failure?.answer;
-  if (targetFailure)
+): Pick<Finding, 'summary' | 'details' | 'task' | 'culprit'> {
+  const notes = [failure.obstacle ?? [], failure.loss ?? []].flat();
+  if (failure.answer) {
+    const isRetry = isRejected(service) && !recordOf(service).candidate?.holdsTargets;
     return {
-      summary: `${summary}: the tasks do not serve a changed route`,
-      details: [targetFailure],
-      culprit: 'spec',
+      summary: `${summary}: the tasks do not serve a ${isRetry ? '' : 'changed '}route`,
+      details: [failure.answer, ...notes],
+      culprit: isRetry ? 'application' : 'spec',
     };
-  const failed = failedTaskOf(context, service);
-  if (!failed) return undefined;
+  }
+  const failed = context.tx.get('task', failure.taskId ?? '');
+  if (!failed) return { summary, details: [causeOf(failure), ...notes] };
   const task = evidenceOf(context.tx, failed);
   const stalled = failed.nodeId ? 'did not start in time' : 'could not be scheduled';
   const { text, details } = endedByItself(failed)
     ? failureCause(failed, service)
     : { text: stalled, details: task.error ? [task.error] : [] };
   const where = task.node ? ` on ${task.node}` : '';
-  const obstacles = rollbackObstacleOf(service.updateStatus) ?? [];
   return {
     summary: `${summary}: task ${task.id.slice(0, 12)} (${task.name}${where}) ${text}`,
-    details: details.concat(obstacles),
+    details: details.concat(notes),
     culprit: culpritOf(failed),
     task,
   };
-}
-
-/**
- * The task that the status names. A crash loop pushes it out of the history, and the completed
- * rollback of an earlier release names none: then the first failure of the same spec stands in.
- */
-function failedTaskOf({ tx }: Context, service: Service): Task | undefined {
-  const { state } = service.updateStatus ?? {};
-  const named = tx.get('task', failedTaskIdOf(service.updateStatus) ?? '');
-  if (named) return named;
-  const isPaused = state === UpdateState.PAUSED || state === UpdateState.ROLLBACK_PAUSED;
-  const tasks = tx.find('task', { serviceId: service.id });
-  const current = service.specVersion?.index ?? 0;
-  const versionOf = (task: Task) => task.specVersion?.index ?? 0;
-  // A rollback restores the older version, so the abandoned spec is the newest one.
-  const newest = tasks.reduce((max, task) => Math.max(max, versionOf(task)), 0);
-  if (!isPaused && newest <= current) return undefined;
-  const version = isPaused ? current : newest;
-  return tasks.filter((task) => versionOf(task) === version && endedByItself(task)).sort(byAge)[0];
 }

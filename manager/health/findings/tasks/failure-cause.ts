@@ -4,10 +4,12 @@ import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { lifetime } from '../../../model/health/failures.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
+import { recordOf } from '../../../model/releases/record.ts';
 import { culpritOf, reasonOf, sidecarOf } from '../../../model/tasks/reason.ts';
 import { stateOf } from '../../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../../model/thresholds.ts';
 import { stackOf } from '../../../store/index-keys.ts';
+import { responseAdvice } from '../../../workloads/services/release-advice.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';
 import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
 
@@ -128,11 +130,12 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
     };
   }
   if (reason === TaskReason.BAD_RESPONSES) {
+    const remedy = recordOf(service).candidate ? ` ${responseAdvice(service)}` : '';
     return {
       kind: 'bad-responses',
       text: 'failed the check of its responses',
       details: [error],
-      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise --update-response-timeout; 0 turns the check off.`,
+      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise --update-response-timeout.${remedy}`,
     };
   }
   if (reason === TaskReason.UNHEALTHY) {

@@ -6,6 +6,7 @@ import { formatDuration } from '../../../../common/formats/duration.ts';
 import { containersIn, stopGraceMs } from '../../../../common/workloads/tasks/containers.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { rolloutOf } from '../../../model/releases/facts.ts';
 import { reasonOf, subjectOf } from '../../../model/tasks/reason.ts';
 import { stateOf, stateSince } from '../../../model/tasks/tasks.ts';
 import { REQUESTS_CUT_SHOWN_MS, SLOW_START_MS } from '../../../model/thresholds.ts';
@@ -47,10 +48,7 @@ export function noticeProblem(
 
 /** Counts from the start of the latest update, so that each deploy warns of its own. */
 export function requestsCutFinding({ tx, now }: Context, service: Service): Finding | undefined {
-  const from = Math.max(
-    now - REQUESTS_CUT_SHOWN_MS,
-    service.updateStatus?.startedAt?.getTime() ?? 0,
-  );
+  const from = Math.max(now - REQUESTS_CUT_SHOWN_MS, rolloutOf(service)?.startedAt?.getTime() ?? 0);
   const cutBy = (task: Task) => task.status?.container?.requestsCut ?? 0;
   const tasks = tx
     .find('task', { serviceId: service.id })

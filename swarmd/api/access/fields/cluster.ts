@@ -13,6 +13,7 @@ import { stackOfTask } from './owning-stack.ts';
 import { execCommand, hide, message, omit, unless, urlCredentials } from './rules.ts';
 import { resources } from './specs.ts';
 import { fieldsOf, type Reader, STACK } from './table.ts';
+import { releases } from './workloads.ts';
 
 const objectRef = 'type id name';
 const problem = { what: message, advice: message };
@@ -106,6 +107,7 @@ export const CLUSTER_FIELDS = {
   }),
   diagnosis: fieldsOf<Diagnosis>()({
     $: 'serving verdict stableAfterMs omitted',
+    releases,
     parts: { $: 'verdict', object: objectRef },
     object: objectRef,
     status: message,

@@ -55,6 +55,12 @@ const attachedNetwork = fieldsOf<ReturnType<typeof attachedNetworkToApi>>()({
   IPAMOptions: ipam,
 });
 
+export const releases = {
+  Accepted: { $: 'Image AcceptedAt', Warning: message },
+  Candidate: { $: 'Image Changes Phase Exposed', Cause: message, Warning: message },
+  RolledBack: { $: 'Image Changes', Cause: message, Loss: message },
+} as const;
+
 export const WORKLOAD_FIELDS = {
   service: fieldsOf<ServiceObject>()({
     [STACK]: stackOfStored('service'),
@@ -72,6 +78,7 @@ export const WORKLOAD_FIELDS = {
     },
     Spec: serviceSpec,
     PreviousSpec: serviceSpec,
+    Releases: releases,
     Endpoint: { Spec: endpointSpec, Ports: port, VirtualIPs: 'NetworkID Addr' },
     UpdateStatus: { $: 'State StartedAt CompletedAt FailedTaskID KeptTasks', Message: message },
     ServiceStatus: 'RunningTasks DesiredTasks CompletedTasks',

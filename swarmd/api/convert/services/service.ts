@@ -24,6 +24,7 @@ export interface ServiceToApiInit {
   /** Show what an unset field of the spec means. */
   insertDefaults?: boolean;
   counts?: ServiceCounts | undefined;
+  releases?: Api.ServiceObject['Releases'];
   /** Not Docker's: settings without effect, and limits that the stored spec is over. */
   warnings?: readonly string[];
 }
@@ -43,6 +44,7 @@ export function serviceToApi(service: Service, init: ServiceToApiInit = {}): Api
     ...optional('Sleeping', isSleeping(service) || undefined),
     ...optional('CanaryStatus', service.canaryStatus && canaryStatusToApi(service.canaryStatus)),
     ...optional('AutoscaleStatus', autoscaleStatusToApi(service)),
+    ...optional('Releases', init.releases),
     Endpoint: endpointToApi(service.endpoint),
     ...updateStatusToApi(service.updateStatus),
     ...optional('ServiceStatus', init.counts),

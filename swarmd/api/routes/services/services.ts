@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FastifyRequest } from 'fastify';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { RELEASES_FEATURE_LEVEL } from '../../../../common/api/workloads/releases.ts';
 import { invalid } from '../../../../common/base/errors.ts';
 import { isIngressPort, portText } from '../../../../common/edge/published-ports.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../../common/edge/routes/route.ts';
@@ -9,17 +10,20 @@ import { containersIn } from '../../../../common/workloads/tasks/containers.ts';
 import {
   begunHandovers,
   containerOf,
+  describeReleases,
   foreignWarnings,
   handoverDetails,
   imageOf,
   isFrozen,
-  keptAllowListWarnings,
-  keptRuleWarnings,
   type ManagerApi,
   mapContainers,
   openedPortWarnings,
+  pauseWarnings,
   type ReadTx,
   registryOf,
+  releaseWarnings,
+  requireLevel,
+  serviceRollbackTarget,
   serviceWarnings,
   startAdvice,
   supportsLevel,
@@ -100,8 +104,10 @@ export const serviceRoutes: RouteGroup = (app, components) => {
       const warnings = [
         ...(lacksTasks ? specWarnings(manager, service) : []),
         ...portWarnings(ofService(inUse, service)),
+        ...manager.readLocal((tx) => pauseWarnings(tx, service)),
       ];
-      return serviceToApi(service, { insertDefaults, counts, warnings });
+      const releases = manager.readLocal((tx) => describeReleases(tx, service));
+      return serviceToApi(service, { insertDefaults, releases, counts, warnings });
     });
   });
 
@@ -110,7 +116,12 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const insertDefaults = new Query(request).flag('insertDefaults');
     const service = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
     const shown = { ...service, spec: service.spec && withShownOrder(request, service.spec) };
-    return serviceToApi(shown, { insertDefaults, warnings: warningsOf(manager, service) });
+    const releases = manager.readLocal((tx) => describeReleases(tx, service));
+    return serviceToApi(shown, {
+      insertDefaults,
+      releases,
+      warnings: warningsOf(manager, service),
+    });
   });
 
   app.post('/services/create', async (request, reply) => {
@@ -126,14 +137,12 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { update, current, notes } = await readUpdate(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).updateService(update));
     annotate(request, { Detail: updateDetail(current, service) });
-    const kept = (update.rollback ? [keptRuleWarnings, keptAllowListWarnings] : []).flatMap(
-      (warningsOf) => warningsOf(current.previousSpec, service.spec),
-    );
+    const ofRelease = manager.readLocal((tx) => releaseWarnings(tx, current, service, update));
     return {
       Warnings: answered(
         manager,
         service,
-        { ...notes, warnings: [...notes.warnings, ...kept] },
+        { ...notes, warnings: [...notes.warnings, ...ofRelease] },
         current,
       ),
     };
@@ -219,6 +228,7 @@ async function readUpdate(
   const query = new Query(request);
   const version = query.version('service');
   const rollback = rollbackOf(query.string('rollback'));
+  const options = releaseOptions(manager, query);
   const json = await readJson(request);
   const current = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
   checkPortCount(json, current.spec);
@@ -246,7 +256,10 @@ async function readUpdate(
       ? intendedSpec(access, { current, version, spec: sent, credentialsFrom, keepsSidecars })
       : sent;
   await checkUnreportedVolumes(request, `update service ${spec.annotations?.name}`, () => {
-    if (rollback) return [{ spec: current.previousSpec, held: current.spec }];
+    if (rollback)
+      return [
+        { spec: serviceRollbackTarget(current, options.restoresRelease)?.spec, held: current.spec },
+      ];
     return isDeepStrictEqual(containersIn(complete.task), containersIn(current.spec?.task))
       ? []
       : [{ spec: complete }];
@@ -263,12 +276,29 @@ async function readUpdate(
     spec: complete,
     rollback: rollback ? Rollback.PREVIOUS : Rollback.NONE,
     ...(query.flag('restoreAccess') && { restoresAccess: true }),
+    ...options,
     isRedeploy: isRedeploy(json),
     ...(redeploy && { literalLabels: { ids: redeploy.literal } }),
     ...takesRoutes(request),
   };
   const isOrderChosen = rollback || choosesOrder(request, json);
   return { update, current, notes: { inUse, warnings, isOrderChosen } };
+}
+
+/** An older leader would ignore them, in a plan too. */
+function releaseOptions(
+  manager: ManagerApi,
+  query: Query,
+): { restoresRelease?: true; skipsResponseCheck?: true } {
+  const restoresRelease = query.string('rollback') === 'release';
+  if (!restoresRelease && !query.flag('skipResponseCheck')) return {};
+  const name = restoresRelease
+    ? 'a rollback to the earlier release'
+    : 'skipping the response check';
+  manager.readLocal((tx) =>
+    requireLevel(tx, { name, level: RELEASES_FEATURE_LEVEL, scope: 'managers' }),
+  );
+  return restoresRelease ? { restoresRelease } : { skipsResponseCheck: true };
 }
 
 function takesRoutes(request: FastifyRequest): { takesRoutes?: true } {
@@ -345,7 +375,7 @@ function answered(
 }
 
 function rollbackOf(option: string): boolean {
-  if (option === 'previous') return true;
+  if (option === 'previous' || option === 'release') return true;
   if (option === '' || option === 'none') return false;
   throw invalid(`unrecognized rollback option ${option}`);
 }

@@ -133,6 +133,7 @@ test('an automatic rollback that completes at once is still reported', async (t)
   await world.service('web', {
     updateStatus: {
       state: UpdateState.ROLLBACK_COMPLETED,
+      failedTaskId: 'task1',
       completedAt: new Date(world.clock.now()),
     },
   });

@@ -123,17 +123,17 @@ test('a paused update names the task that paused it', async () => {
   ]);
 });
 
-test('a completed rollback names the first failure of the abandoned spec', async () => {
-  const updateStatus = { state: UpdateState.ROLLBACK_COMPLETED, message: 'rollback completed' };
-  const world = await webWorld({ updateStatus });
-  await world.failed('web', 'task: non-zero exit (9)');
-  assert.deepEqual(await world.summaries('web'), [
-    'info update-rolled-back: the last update was rolled back',
-  ]);
+test('a completed rollback names its failure, also without the task', async () => {
+  const message = 'update rolled back due to failure or early termination of task task1';
+  const world = await webWorld({
+    updateStatus: { state: UpdateState.ROLLBACK_COMPLETED, message },
+  });
+  const [finding] = (await world.why('web')).findings;
+  assert.deepEqual(finding?.details, ['failure or early termination of task task1']);
   await world.failed('web', EXIT_3, { specVersion: { index: 2 } });
   await world.task('web');
   assert.deepEqual(await world.summaries('web'), [
-    'warning update-rolled-back: the last update was rolled back: task task2 (web.1 on a) exited with code 3',
+    'warning update-rolled-back: the last update was rolled back: task task1 (web.1 on a) exited with code 3',
   ]);
 });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setLevel } from '../bench.ts';
 import { CANARY, serviceSpec, user, world } from './world.ts';
 
 type Parts = readonly [container: object, task?: object];
@@ -98,4 +99,19 @@ test('a stack rollback does not move a privilege to another container', async (t
     assert.match((await rollBack(2)).text, /denied.*pre-start step 2: it has the option/);
     assert.equal((await rollBack(3)).status, 200);
   }
+});
+
+test('skipping the response check needs the deploy right, even with an unchanged spec', async (t) => {
+  const { actAs, manager, root, send } = await world(t);
+  await root('/services/create', serviceSpec('a', 'site', { Env: [] }));
+  const { Version, Spec } = (await manager.call('GET', '/services/a_site')).json;
+  const path = `/services/a_site/update?version=${Version.Index}`;
+  actAs(user('operator'));
+  const skip = () => send('node', 'POST', `${path}&skipResponseCheck=1`, Spec);
+  assert.match((await skip()).text, /requires feature level 5/);
+  await setLevel(manager, 5);
+  const refused = await skip();
+  assert.equal(refused.status, 403);
+  assert.match(refused.text, /skip the response check of service a_site/);
+  assert.equal((await send('node', 'POST', path, Spec)).status, 200);
 });

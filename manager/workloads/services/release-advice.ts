@@ -1,0 +1,60 @@
+// The ways out of a failed release.
+
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { type Failure, Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
+import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { isRejected, rollbackTarget, rolloutOf } from '../../model/releases/facts.ts';
+import { recordOf } from '../../model/releases/record.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { newResponseCheck } from '../../model/routes/response-check.ts';
+import { nameOf } from '../../model/specs/specs.ts';
+import { reasonOf } from '../../model/tasks/reason.ts';
+import { stackOf } from '../../store/index-keys.ts';
+import type { ReadTx } from '../../store/types.ts';
+
+/** Also if the failed task has been reaped, and may have failed for its responses. */
+export function isResponseFailure(
+  tx: ReadTx,
+  service: Service,
+  failure: Failure | undefined,
+): boolean {
+  if (!failure?.taskId) return Boolean(failure?.answer);
+  const task = tx.get('task', failure.taskId);
+  return task ? reasonOf(task) === TaskReason.BAD_RESPONSES : !!newResponseCheck(service);
+}
+
+/** For a paused or rolled back update. */
+export function failureAdvice(tx: ReadTx, service: Service): string {
+  const { candidate, rollout } = recordOf(service);
+  const isOfResponses = isResponseFailure(tx, service, candidate?.failure ?? rollout?.failure);
+  return fixAdvice(service) + (isOfResponses ? ` ${responseAdvice(service)}` : '');
+}
+
+function fixAdvice(service: Service): string {
+  const [name, stack] = [nameOf(service.spec), stackOf('service', service)];
+  const { kind, failure } = rolloutOf(service) ?? {};
+  if (kind === RolloutKind.RESTART && !isRejected(service)) {
+    const command = stack ? `stack restart -p ${stack} ${name}` : `service update --force ${name}`;
+    return `Fix the cause and run "swarmctl ${command}".`;
+  }
+  // A barrier stops only automatic rollbacks.
+  const isBlocked = failure?.obstacle && !recordOf(service).barrier;
+  const canRollBack = kind !== RolloutKind.ROLLBACK && rollbackTarget(service) && !isBlocked;
+  const rollBack = canRollBack ? `, or run "swarmctl service rollback ${name}"` : '';
+  return `Fix the cause and update the service again${rollBack}.`;
+}
+
+export function responseAdvice(service: Service): string {
+  const skip = `If that answer is intended, ${skipRemedy(service)}.`;
+  return routesOf(service.spec).some(({ port, checkPath }) => port > 0 && !checkPath)
+    ? `${skip} To check another path, give the route the option check=PATH.`
+    : skip;
+}
+
+function skipRemedy(service: Service): string {
+  if (stackOf('service', service))
+    return 'repeat "swarmctl stack deploy" with --skip-response-check';
+  return recordOf(service).candidate
+    ? `accept it with "swarmctl service update --skip-response-check ${nameOf(service.spec)}"`
+    : 'repeat the update with --skip-response-check';
+}
