@@ -35,6 +35,12 @@ export interface ApplyFlags {
   readonly timeout?: number;
 }
 
+interface Warning {
+  /** Stays the same when the wording changes. */
+  readonly key: string;
+  readonly text: string;
+}
+
 /** More would scroll the first causes off the screen. */
 const EXPLAINED_FAILURES_MAX = 5;
 const DEFAULT_ROWS = 24;
@@ -138,9 +144,9 @@ async function waitUntilDeployed(
   const failures = new Map<string, Promise<Failure>>();
   const canaries = new StackCanaries(context, screen);
   const warned = new Set<string>();
-  const warnOnce = (text: string) => {
-    if (warned.has(text)) return;
-    warned.add(text);
+  const warnOnce = ({ key, text }: Warning) => {
+    if (warned.has(key)) return;
+    warned.add(key);
     screen.log([]);
     context.err.write(`WARNING: ${escapeLine(text)}\n`);
   };
@@ -184,11 +190,14 @@ async function waitUntilDeployed(
   return undefined;
 }
 
-function checkWarnings(stack: StackObject): string[] {
+function checkWarnings(stack: StackObject): Warning[] {
   return stack.Services.flatMap(({ Key, ExposedAnswer, CheckWarning }) => {
-    if (ExposedAnswer)
-      return `clients already reach the new release of ${Key}: ${ExposedAnswer}. It may still be starting. To go back now, run "swarmctl stack rollback ${stack.Name}".`;
-    return CheckWarning && !isUnderWay(stack) ? `service ${Key}: ${CheckWarning}` : [];
+    if (ExposedAnswer) {
+      const text = `clients already reach the new release of ${Key}: ${ExposedAnswer}. It may still be starting. To go back now, run "swarmctl stack rollback ${stack.Name}".`;
+      return { key: `exposed ${Key}`, text };
+    }
+    if (!CheckWarning || isUnderWay(stack)) return [];
+    return { key: `passed ${Key}`, text: `service ${Key}: ${CheckWarning}` };
   });
 }
 
@@ -222,7 +231,7 @@ function outcomeOf(
   const failed = `Revision ${revision} of stack ${Name} failed`;
   if (State === 'rolled-back') {
     const exceptions = revisions.find((one) => one.Revision === Revision)?.Message;
-    return `${failed}, and was rolled back${exceptions ? `, but ${exceptions}` : ''}.`;
+    return `${failed}, and was rolled back${exceptions ? ` in part: ${exceptions}` : ''}.`;
   }
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
   const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');

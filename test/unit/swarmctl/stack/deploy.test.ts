@@ -346,3 +346,23 @@ test('a deploy warns of the canaries that it skipped, and not of earlier ones', 
   const { code, stderr } = await deploy('--quiet', '--resolve-image', 'never');
   assert.deepEqual([code, stderr], [0, 'WARNING: app_b: canary skipped\n']);
 });
+
+test('--skip-response-check is sent only to a daemon that knows it', async () => {
+  const deployTo = (NodeFeatureLevel: number) => {
+    serve({ 'GET /info': { json: { Swarm: { NodeFeatureLevel } } } });
+    return deploy('-d', '--resolve-image=never', '--skip-response-check');
+  };
+  assert.match((await deployTo(4)).stderr, /does not support --skip-response-check.*0\.5\.0/);
+  await deployTo(5);
+  assert.equal(lastRequest().SkipResponseCheck, true);
+});
+
+test('a deploy warns once of an exposed answer, and of the result of the check', async () => {
+  const web = { Key: 'web', Name: 'app_web', State: 'updating', UpToDate: 1, Desired: 1 };
+  const exposed = { ...status('deploying'), Services: [{ ...web, ExposedAnswer: 'got 503' }] };
+  const passed = { ...status('deployed'), Services: [{ ...web, CheckWarning: 'got 403' }] };
+  const later = { ...exposed, Services: [{ ...web, ExposedAnswer: 'got 503 for 4s' }] };
+  serveWatches([jsonLines(exposed, later, passed)]);
+  const { stderr } = await deploy('-q', '--resolve-image=never');
+  assert.match(stderr, /^WARNING: .*got 503.*stack rollback app.*\nWARNING: .*got 403\n$/);
+});
