@@ -17,6 +17,7 @@ export const RELEASES = [
 
 export const RELEASE_0_2_0: Release = RELEASES[2];
 export const RELEASE_0_3_0: Release = RELEASES[3];
+export const RELEASE_0_4_0: Release = RELEASES[4];
 export const LAST_RELEASE = RELEASES.at(-1) as Release;
 
 export function releaseOf(commit: string): Release {

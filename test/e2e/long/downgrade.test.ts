@@ -1,12 +1,11 @@
 // @covers proto manager/admission/features.ts manager/cluster/startup manager/store/encoding
-// @covers worker/engine/record
+// @covers worker/engine/record manager/model/releases
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../common/base/version.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { LAST_RELEASE, RELEASE_0_3_0, type Release } from '../../compat/releases.ts';
-import { converges, image, Lab, noLab } from '../lab.ts';
+import { converges, image, Lab, noLab, QUICK } from '../lab.ts';
 import {
   assertWorkloadServes,
   deployWorkload,
@@ -59,8 +58,29 @@ describe(`to ${LAST_RELEASE.version}`, { skip: noLab ?? noHistory(LAST_RELEASE.c
   after(() => lab?.down());
 
   test('while the required feature level allows it, a downgrade restarts no container', () =>
-    // A higher level can become required as soon as the last manager has it.
-    assertReturnsInPlace(LAST_RELEASE.featureLevel < FEATURE_LEVEL ? [SECOND, WORKER] : lab.hosts));
+    assertReturnsInPlace(lab.hosts));
+
+  test('an update raises no level, and each release rolls back what the other wrote', async () => {
+    await install(lab.hosts);
+    await lab.swarmctl(FIRST, 'service', 'update', ...QUICK, '--env-add', 'RELEASE=v2', 'web');
+    for (const [programs, restored] of [
+      [checkout, 'v1'],
+      [undefined, 'v2'],
+    ]) {
+      const containers = await runningContainers(lab);
+      await install(lab.hosts.toReversed(), programs);
+      await assertWorkloadServes(lab);
+      assert.deepEqual(await runningContainers(lab), containers);
+      await lab.swarmctl(FIRST, 'service', 'rollback', 'web');
+      const expected = lab.hosts.map((host) => `${host}: ${restored}`);
+      await converges(async () =>
+        assert.deepEqual(
+          await inTasks(lab, 'web', '[ $RELEASE ] || RELEASE=v1; echo $RELEASE'),
+          expected,
+        ),
+      );
+    }
+  });
 });
 
 // The second test continues the first.
