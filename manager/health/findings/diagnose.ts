@@ -77,7 +77,7 @@ async function diagnoseTarget(pass: Pass, target: Target, probes?: HostProbes): 
   if (target.type === 'host') return diagnoseHost(pass, target, probes);
   if (target.type === 'stack') return stackResult(pass, target.name);
   if (target.type === 'service') {
-    const releases = await pass.step(({ tx }) => describeReleases(tx, target.service));
+    const releases = describeReleases(target.service);
     return { ...(await serviceResult(pass, target.service)), ...(releases && { releases }) };
   }
   if (target.type === 'node') return nodeResult(pass, target.node);

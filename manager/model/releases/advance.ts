@@ -58,7 +58,7 @@ export type ReleaseEvent =
   | { kind: 'pass'; facts?: Pick<Candidate, 'answers' | 'warning'> }
   | { kind: 'replaced'; revisionId: string }
   // Verdicts. Without `restored`, the candidate is held.
-  | { kind: 'accept' }
+  | { kind: 'accept'; isRestart?: boolean }
   | { kind: 'reject'; failure: Failure; restored?: ServiceSpec };
 
 const UNDOUBTED = { doubt: undefined, isExposed: undefined };
@@ -151,7 +151,12 @@ export function advance(from: Releases, event: ReleaseEvent, at: Moment): Releas
       const { answers, warning } = candidate;
       const skippedImage = barrier?.release && imageOf(barrier.release.spec?.task);
       const settled = withoutCandidate(from, { ...current, acceptedAt: at.now, warning });
-      return { ...settled, rollout, answers, earlier: { ...accepted, skippedImage } };
+      return {
+        ...settled,
+        rollout,
+        answers,
+        earlier: event.isRestart ? from.earlier : { ...accepted, skippedImage },
+      };
     }
     case 'reject':
       return rejected(from, event, at);

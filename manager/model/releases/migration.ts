@@ -51,6 +51,7 @@ function migratedRollout(
     taskId: failedTaskIdOf(status),
     answer: status.targetCheck?.failure || undefined,
     obstacle: rollbackObstacleOf(status),
+    isOfResponses: Boolean(status.targetCheck?.failure) || message.includes(': bad responses: '),
   };
   const hasFailed =
     state === RolloutState.PAUSED || (isRollback && (failure.taskId ?? failure.answer));

@@ -40,7 +40,7 @@ export async function planServiceWrite(
     },
     warnings: [
       ...stateWarnings(current),
-      ...(current && update ? releaseWarnings(draft, current, planned, update) : []),
+      ...(current && update ? releaseWarnings(current, planned, update) : []),
       ...serviceWarnings(draft, planned.spec),
       ...openedPortWarnings(draft, [current?.spec], 'service')(planned.spec),
     ],

@@ -19,6 +19,7 @@ import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
 import { changesTasks, isDirty } from '../../model/services/dirty.ts';
 import { configOf } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
+import { serviceChanges } from '../../model/specs/spec-changes.ts';
 import { imageOf } from '../../model/specs/specs.ts';
 import { nextLogicalTime, updateTime } from '../../model/tasks/logical-time.ts';
 import { byAge, isRunnable } from '../../model/tasks/tasks.ts';
@@ -82,10 +83,11 @@ function rejection(
   service: Service,
   event: ServiceEvent & { kind: 'fail' },
 ): ReleaseEvent {
-  const failure = { ...event.failure, image: imageOf(service.spec?.task) };
+  const { accepted, candidate, barrier, rollout } = releasesOf(service);
+  const changes = service.spec && serviceChanges(accepted.spec, service.spec);
+  const failure = { ...event.failure, changes, image: imageOf(service.spec?.task) };
   const held = (obstacle?: string) =>
     ({ kind: 'reject', failure: { ...failure, obstacle } }) as const;
-  const { accepted, candidate, barrier, rollout } = releasesOf(service);
   // With only another target, a pause would keep no old task for clients.
   const isTarget = candidate && !changesTasks(accepted.spec, service.spec);
   const isWanted =

@@ -50,6 +50,7 @@ import {
   learned,
   needsTrial,
   passed,
+  withClientFailures,
 } from './rules.ts';
 import { Baseline, sumOf, Trial } from './trial.ts';
 
@@ -163,7 +164,7 @@ export class ResponseChecker implements Controller {
       this.#traffic.delete(id);
     if (!service || !isAskedInPlace(service) || !store.view(judgesResponses)) return;
     const task = store.view((tx) => inPlaceSubject(tx, service, this.#components.clock.now()));
-    if (awaitsProbe(service) && isUpdating(service)) attempt.wakeIn(TICK_MS);
+    if (awaitsProbe(service) && (task || isUpdating(service))) attempt.wakeIn(TICK_MS);
     if (!task) return;
     const events = awaitsProbe(service)
       ? await this.#checkInPlace(service, task, attempt)
@@ -174,9 +175,9 @@ export class ResponseChecker implements Controller {
   /** For a changed target, and for the retry of a release that runs already. No task is stopped for it. */
   async #checkInPlace(service: Service, task: Task, attempt: Attempt): Promise<ServiceEvent[]> {
     const { store, clock } = this.#components;
-    const { probes } = this.#memoryOf(service.id, service);
+    const { probes, startedAt } = this.#memoryOf(service.id, service);
     const isTarget = awaitsTargetCheck(service);
-    const { kind, failure } = await probes.attempt(
+    const probed = await probes.attempt(
       this.#asker(attempt),
       isTarget
         ? targetComparisons(service, task)
@@ -184,6 +185,9 @@ export class ResponseChecker implements Controller {
       isTarget ? TARGET_LIMITS : probeLimits(service),
       clock.monotonic(),
     );
+    const { kind, failure } = isTarget
+      ? probed
+      : store.view((tx) => withClientFailures(tx, service, probed, clock.monotonic() - startedAt));
     if (kind === 'pending') return [doubted(failure, !isTarget)];
     this.#memories.delete(service.id);
     if (kind === 'passed')
@@ -192,7 +196,13 @@ export class ResponseChecker implements Controller {
       ];
     const text = `because the tasks do not serve the ${isTarget ? 'changed ' : ''}route: ${failure}`;
     // A pause would only leave a target that is not in effect.
-    return [{ kind: 'fail', failure: { text, answer: failure }, mustRollBack: isTarget }];
+    return [
+      {
+        kind: 'fail',
+        failure: { text, answer: failure, isOfResponses: true },
+        mustRollBack: isTarget,
+      },
+    ];
   }
 
   async #learn(service: Service, task: Task, attempt: Attempt): Promise<ServiceEvent[]> {

@@ -13,12 +13,17 @@ import { ResponseCheck_Phase as CheckPhase } from '../../../proto/gen/swarm/type
 import { listenStatusOf } from '../../model/listen-wait.ts';
 import type { ReleaseEvent } from '../../model/releases/advance.ts';
 import { isRejected, isUpdating, openCandidate, rolloutOf } from '../../model/releases/facts.ts';
+import { recordOf } from '../../model/releases/record.ts';
+import { entryStatus } from '../../model/routes/entry-status.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { requestFailures } from '../../model/routes/request-failures.ts';
 import {
   awaitsProbe,
   awaitsTargetCheck,
   isUndecided,
   isUnproven,
   newResponseCheck,
+  probeLimits,
   RESPONSES_FEATURE_LEVEL,
 } from '../../model/routes/response-check.ts';
 import { promotedCanary } from '../../model/services/canary.ts';
@@ -28,7 +33,7 @@ import { runningTasks, servingOf } from '../../model/serving.ts';
 import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { lacksAnswers, provenTask, storedAnswers } from './comparisons.ts';
-import type { ProbeCheck } from './probe-check.ts';
+import type { ProbeCheck, ProbeVerdict } from './probe-check.ts';
 
 export function awaitsVerdict(task: Task): boolean {
   return isUndecided(task.responseCheck) && isRunnable(task) && !hasEnded(task);
@@ -75,6 +80,25 @@ export function inPlaceSubject(tx: ReadTx, service: Service, now: number): Task 
   }
   const isChecked = tx.find('task', { serviceId: service.id }).some(awaitsVerdict);
   return isChecked ? undefined : tasks.find((task) => !isUnproven(task));
+}
+
+/** A retry in place has no trial, and clients' requests may be what the release was rejected for. */
+export function withClientFailures(
+  tx: ReadTx,
+  service: Service,
+  probed: ProbeVerdict,
+  elapsedMs: number,
+): ProbeVerdict {
+  if (probed.kind !== 'passed' || !recordOf(service).barrier) return probed;
+  const entry = entryStatus(tx);
+  const [fault] = routesOf(service.spec).flatMap(
+    (route) => requestFailures(tx, entry, { route, service }) ?? [],
+  );
+  if (!fault) return probed;
+  return {
+    kind: elapsedMs < probeLimits(service).wrong ? 'pending' : 'failed',
+    failure: fault.problem,
+  };
 }
 
 export function passed(service: Service, { answers, warning }: ProbeCheck): ReleaseEvent {

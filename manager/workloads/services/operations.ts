@@ -1,4 +1,3 @@
-import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
@@ -13,7 +12,6 @@ import {
 import { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { LiteralLabels } from '../../../proto/gen/swarm/specs.ts';
 import { auditChange } from '../../admission/audit.ts';
-import { requireLevel } from '../../admission/feature-gate.ts';
 import { restrictedCaller } from '../../admission/origin.ts';
 import { required } from '../../admission/required.ts';
 import { refuseRestartForPort, refuseUnservedRoutes } from '../../admission/routes/old-tasks.ts';
@@ -104,13 +102,7 @@ export function writeUpdate(
   const rollback = request.rollback === UpdateServiceRequest_Rollback.PREVIOUS;
   const stored = requireObject(tx, 'service', request.serviceId);
   refuseStale(stored, version);
-  const { skipsResponseCheck, restoresRelease } = request;
-  if (skipsResponseCheck || restoresRelease) {
-    const name = restoresRelease
-      ? 'a rollback to the earlier release'
-      : 'skipping the response check';
-    requireLevel(tx, { name, level: RELEASES_FEATURE_LEVEL, scope: 'managers' });
-  }
+  const { skipsResponseCheck } = request;
   const write: ServiceWrite = rollback
     ? rollbackOf(tx, stored, request)
     : { source: 'client', spec, skipsResponseCheck };

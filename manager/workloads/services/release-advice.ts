@@ -1,32 +1,17 @@
 // The ways out of a failed release.
 
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
-import { type Failure, Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
-import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
 import { isRejected, rollbackTarget, rolloutOf } from '../../model/releases/facts.ts';
 import { recordOf } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { newResponseCheck } from '../../model/routes/response-check.ts';
 import { nameOf } from '../../model/specs/specs.ts';
-import { reasonOf } from '../../model/tasks/reason.ts';
 import { stackOf } from '../../store/index-keys.ts';
-import type { ReadTx } from '../../store/types.ts';
-
-/** Also if the failed task has been reaped, and may have failed for its responses. */
-export function isResponseFailure(
-  tx: ReadTx,
-  service: Service,
-  failure: Failure | undefined,
-): boolean {
-  if (!failure?.taskId) return Boolean(failure?.answer);
-  const task = tx.get('task', failure.taskId);
-  return task ? reasonOf(task) === TaskReason.BAD_RESPONSES : !!newResponseCheck(service);
-}
 
 /** For a paused or rolled back update. */
-export function failureAdvice(tx: ReadTx, service: Service): string {
+export function failureAdvice(service: Service): string {
   const { candidate, rollout } = recordOf(service);
-  const isOfResponses = isResponseFailure(tx, service, candidate?.failure ?? rollout?.failure);
+  const isOfResponses = (candidate?.failure ?? rollout?.failure)?.isOfResponses;
   return fixAdvice(service) + (isOfResponses ? ` ${responseAdvice(service)}` : '');
 }
 

@@ -4,6 +4,7 @@ import { isRouted } from '../../../common/edge/routed-ports.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../../../common/edge/routes/response-timeout.ts';
 import type { UpdateServiceRequest } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import { Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { keptAllowListWarnings } from '../../admission/service/allow-lists.ts';
 import { keptRuleWarnings } from '../../admission/service/route-rollback.ts';
@@ -12,23 +13,22 @@ import {
   isRejected,
   isUpdatePaused,
   rollbackTarget,
+  rolloutOf,
 } from '../../model/releases/facts.ts';
 import { releasesOf } from '../../model/releases/record.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
 import { changesRelease } from '../../model/routes/task-targets.ts';
 import { serviceChanges, shortImage } from '../../model/specs/spec-changes.ts';
 import { imageOf, nameOf } from '../../model/specs/specs.ts';
-import type { ReadTx } from '../../store/types.ts';
 import { failureAdvice } from './release-advice.ts';
 
 export function releaseWarnings(
-  tx: ReadTx,
   before: Service,
   after: Service,
   { rollback, restoresRelease }: Pick<UpdateServiceRequest, 'rollback' | 'restoresRelease'>,
 ): string[] {
   const target = rollback ? rollbackTarget(before, restoresRelease)?.spec : undefined;
-  if (!target) return [...pauseWarnings(tx, after), ...uncheckedWarnings(before, after)];
+  if (!target) return [...pauseWarnings(after), ...uncheckedWarnings(before, after)];
   return [
     ...(changesRelease(before.spec, target)
       ? skippedWarnings(before, target)
@@ -38,12 +38,12 @@ export function releaseWarnings(
   ];
 }
 
-export function pauseWarnings(tx: ReadTx, service: Service): string[] {
+export function pauseWarnings(service: Service): string[] {
   if (!isRejected(service) && !isUpdatePaused(service)) return [];
   const state = isRejected(service)
     ? `a rejected release is still held${hasReplacedAll(service) ? ', and new tasks run it' : ''}`
     : 'the last update is still paused';
-  return [`${state}. ${failureAdvice(tx, service)}`];
+  return [`${state}. ${failureAdvice(service)}`];
 }
 
 function uncheckedWarnings(before: Service, after: Service): string[] {
@@ -65,6 +65,11 @@ function settingWarnings(service: Service): string[] {
 
 function skippedWarnings(service: Service, target: ServiceSpec): string[] {
   const { barrier, earlier, candidate } = releasesOf(service);
+  const { kind, failure } = rolloutOf(service) ?? {};
+  if (kind === RolloutKind.ROLLBACK && !failure && !barrier && target === service.previousSpec)
+    return [
+      `this rollback returns to the release that the last one left. To leave it again, run "swarmctl service rollback ${nameOf(service.spec)}".`,
+    ];
   const skipped = !candidate && !changesRelease(earlier?.spec, target) && earlier?.skippedImage;
   const image = barrier ? imageOf((barrier.release ?? service).spec?.task) : skipped;
   if (!image) return [];

@@ -99,7 +99,7 @@ function handoverStatus<T extends Pick<ApiRoute, 'State' | 'Message'>>(
   const { handoverFailure } = claimOf(successor);
   if (handoverFailure) {
     const advice =
-      'See the logs of the service. To check another path, give the route the option check=PATH. If that answer is intended, skip this check with --update-response-timeout 0.';
+      'See the logs of the service. To check another path, give the route the option check=PATH. If that answer is intended, update or deploy the service with --skip-response-check.';
     return { ...status, State: 'failing', Message: `${note}: ${handoverFailure}. ${advice}` };
   }
   if (status.State === 'serving') return { ...status, State: 'pending', Message: note };

@@ -6,27 +6,21 @@ import {
   Candidate_Phase as Phase,
   Rollout_Kind as RolloutKind,
 } from '../../../../proto/gen/swarm/releases.ts';
-import type { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { isUpdatePaused } from '../../../model/releases/facts.ts';
 import { releasesOf } from '../../../model/releases/record.ts';
 import { isJob } from '../../../model/specs/modes.ts';
 import { serviceChanges, shortImage } from '../../../model/specs/spec-changes.ts';
 import { imageOf } from '../../../model/specs/specs.ts';
-import type { ReadTx } from '../../../store/types.ts';
 
-export function describeReleases(tx: ReadTx, service: Service): ServiceReleases | undefined {
+export function describeReleases(service: Service): ServiceReleases | undefined {
   const { accepted, candidate, rollout } = releasesOf(service);
   const { spec } = service;
   if (!spec || isJob(service) || !(candidate ?? rollout ?? accepted.acceptedAt)) return undefined;
-  const changesOf = (to: ServiceSpec) =>
-    (accepted.spec && serviceChanges(accepted.spec, to)) || undefined;
   // The failure of a paused rollback is its own.
   const undone =
     rollout?.kind === RolloutKind.ROLLBACK && !isUpdatePaused(service)
       ? rollout.failure
       : undefined;
-  // Only its tasks still have the spec of a release that was rolled back.
-  const failed = tx.get('task', undone?.taskId ?? '');
   return compact({
     Accepted:
       accepted.spec &&
@@ -39,7 +33,7 @@ export function describeReleases(tx: ReadTx, service: Service): ServiceReleases 
       candidate &&
       compact({
         Image: shortImage(imageOf(spec.task)),
-        Changes: changesOf(spec),
+        Changes: (accepted.spec && serviceChanges(accepted.spec, spec)) || undefined,
         Phase: Phase[candidate.phase].toLowerCase() as CandidatePhase,
         Cause: candidate.failure ? causeOf(candidate.failure) : candidate.doubt,
         Warning: candidate.warning,
@@ -49,8 +43,7 @@ export function describeReleases(tx: ReadTx, service: Service): ServiceReleases 
       undone &&
       compact({
         Image: shortImage(undone.image),
-        Changes:
-          failed && changesOf({ ...spec, task: failed.spec, endpoint: failed.endpoint?.spec }),
+        Changes: undone.changes || undefined,
         Cause: causeOf(undone),
         Loss: undone.loss,
       }),

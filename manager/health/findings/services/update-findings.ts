@@ -15,11 +15,7 @@ import { culpritOf } from '../../../model/tasks/reason.ts';
 import { endedByItself } from '../../../model/tasks/tasks.ts';
 import { ROLLED_BACK_ALERT_MS } from '../../../model/thresholds.ts';
 import { stackOf } from '../../../store/index-keys.ts';
-import {
-  failureAdvice,
-  isResponseFailure,
-  responseAdvice,
-} from '../../../workloads/services/release-advice.ts';
+import { failureAdvice, responseAdvice } from '../../../workloads/services/release-advice.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { evidenceOf, serviceRef, timestamp } from '../describe.ts';
@@ -48,14 +44,14 @@ export function updateFinding(
     const summary = `the ${isRollback ? 'rollback' : 'update'} is paused`;
     const cause = failure ? blame(context, service, failure, summary) : { summary, details: [] };
     const details = [...cause.details, ...heldDetails(context, service, serving)];
-    const advice = failureAdvice(context.tx, service);
+    const advice = failureAdvice(service);
     return { ...base, ...cause, kind: 'update-paused', severity: 'error', details, advice };
   }
   if (isRollback) {
     const summary = `the last update ${state === RolloutState.DONE ? 'was' : 'is being'} rolled back`;
     const finding = { ...base, kind: 'update-rolled-back', summary } as const;
     if (!failure) return { ...finding, severity: 'info' };
-    const advice = `The service has its previous spec. ${failureAdvice(context.tx, service)}`;
+    const advice = `The service has its previous spec. ${failureAdvice(service)}`;
     return {
       ...finding,
       ...blame(context, service, failure, summary),
@@ -97,7 +93,7 @@ export function servesClients(
   const { candidate } = recordOf(service);
   if (!serves || !candidate) return serves;
   if (candidate.isExposed) return false;
-  if (candidate.holdsTargets || !isResponseFailure(tx, service, candidate.failure)) return true;
+  if (candidate.holdsTargets || !candidate.failure?.isOfResponses) return true;
   return [...tasks].some((task) => isOld(tx, service, task)) || undefined;
 }
 

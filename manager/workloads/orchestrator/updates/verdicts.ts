@@ -17,12 +17,17 @@ import {
 } from '../../../model/releases/facts.ts';
 import { releasesOf } from '../../../model/releases/record.ts';
 import { awaitsProbe, isUnproven } from '../../../model/routes/response-check.ts';
-import { changesTasks, isDirty, isOfThisUpdate } from '../../../model/services/dirty.ts';
+import { versionIndex } from '../../../model/routes/task-targets.ts';
+import {
+  changesTasks,
+  isDirty,
+  isNewRelease,
+  isOfThisUpdate,
+} from '../../../model/services/dirty.ts';
 import { monitorMs } from '../../../model/services/update-config.ts';
 import { culpritOf, reasonOf } from '../../../model/tasks/reason.ts';
 import { isRunnable, isRunning, isUnplaced, stateOf } from '../../../model/tasks/tasks.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
-import { versionIndex } from '../../../model/routes/task-targets.ts';
 import type { Plan } from '../plan.ts';
 import { passedAt, placementOf } from '../restart.ts';
 import type { StartTimes } from '../start-times.ts';
@@ -47,7 +52,9 @@ export function judgeCandidate(plan: Plan): void {
   const provenAt = passedAt(plan) + (hasNewTasks(service) ? monitorMs(service) : 0);
   if (provenAt < Infinity && candidate.phase === CandidatePhase.CHECKING)
     plan.advance({ kind: 'pass' });
-  if (isDone && provenAt <= view.now) plan.advance({ kind: 'accept' });
+  const isRestart =
+    hasNewTasks(service) && !isNewRelease(releasesOf(service).accepted.spec, service.spec);
+  if (isDone && provenAt <= view.now) plan.advance({ kind: 'accept', isRestart });
   else if (isDone) plan.wake(provenAt);
 }
 
@@ -108,7 +115,7 @@ export function failureOf(task: Task | undefined, taskId = task?.id): Omit<Failu
     return { taskId, text: `because task ${taskId} could not be scheduled: ${task.status?.err}` };
   const error = task && leftNoLogs(task) && task.status?.err;
   const text = `due to failure or early termination of task ${taskId}${error ? `: ${error}` : ''}`;
-  return { taskId, text };
+  return { taskId, text, isOfResponses: task && reasonOf(task) === TaskReason.BAD_RESPONSES };
 }
 
 /** Its logs may say nothing of the cause. */

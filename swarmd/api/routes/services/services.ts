@@ -104,9 +104,9 @@ export const serviceRoutes: RouteGroup = (app, components) => {
       const warnings = [
         ...(lacksTasks ? specWarnings(manager, service) : []),
         ...portWarnings(ofService(inUse, service)),
-        ...manager.readLocal((tx) => pauseWarnings(tx, service)),
+        ...pauseWarnings(service),
       ];
-      const releases = manager.readLocal((tx) => describeReleases(tx, service));
+      const releases = describeReleases(service);
       return serviceToApi(service, { insertDefaults, releases, counts, warnings });
     });
   });
@@ -116,7 +116,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const insertDefaults = new Query(request).flag('insertDefaults');
     const service = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
     const shown = { ...service, spec: service.spec && withShownOrder(request, service.spec) };
-    const releases = manager.readLocal((tx) => describeReleases(tx, service));
+    const releases = describeReleases(service);
     return serviceToApi(shown, {
       insertDefaults,
       releases,
@@ -137,7 +137,7 @@ export const serviceRoutes: RouteGroup = (app, components) => {
     const { update, current, notes } = await readUpdate(components, manager, request);
     const { service } = await fromManager(controlFor(manager, request).updateService(update));
     annotate(request, { Detail: updateDetail(current, service) });
-    const ofRelease = manager.readLocal((tx) => releaseWarnings(tx, current, service, update));
+    const ofRelease = releaseWarnings(current, service, update);
     return {
       Warnings: answered(
         manager,

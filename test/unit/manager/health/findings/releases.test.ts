@@ -18,7 +18,7 @@ test('a service does not serve while clients get the answer that its check doubt
 });
 
 test('a release that was rejected for its responses is not said to serve', async () => {
-  const failure = { answer: 'got 500' };
+  const failure = { answer: 'got 500', isOfResponses: true };
   const releases = {
     candidate: { phase: Phase.HELD, failure },
     rollout: { state: State.PAUSED, failure },

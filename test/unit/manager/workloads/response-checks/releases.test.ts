@@ -7,9 +7,13 @@ import { recordOf, releasesOf } from '../../../../../manager/model/releases/reco
 import { routesOf } from '../../../../../manager/model/routes/hosts.ts';
 import { targetOfTask } from '../../../../../manager/model/routes/task-targets.ts';
 import { withReplicas } from '../../../../../manager/model/services/autoscale.ts';
+import { withForcedUpdate } from '../../../../../manager/model/services/dirty.ts';
 import { containerOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import { isRunning } from '../../../../../manager/model/tasks/tasks.ts';
+import { releaseWarnings } from '../../../../../manager/workloads/services/release-warnings.ts';
 import type { UpdateServiceRequest } from '../../../../../proto/gen/swarm/control.ts';
+import { Node } from '../../../../../proto/gen/swarm/objects.ts';
+import { FailingRoutes } from '../../../../../proto/gen/swarm/routes.ts';
 import {
   EndpointSpec,
   Mount,
@@ -217,4 +221,43 @@ test("a drain waits for the replacement's answers", async (t) => {
   site.app = () => 200;
   await site.plane.run(5_000);
   assert.deepEqual([site.running, ids(site).includes(old.id)], ['v1', false]);
+});
+
+test('a rollback to the earlier release passes over a scale and a forced restart', async (t) => {
+  const site = await start(t);
+  await site.update(image('v2'));
+  await site.update(withForcedUpdate);
+  await site.submit((spec) => withReplicas(spec, 2));
+  await request(site, { rollback: 1, restoresRelease: true });
+  assert.equal(site.running, 'v1 v1');
+  assert.match(
+    releaseWarnings(site.service, site.service, { rollback: 1 }).join(),
+    /the last one left/,
+  );
+});
+
+test("a retry in place fails while clients' requests do", async (t) => {
+  const site = await start(t, STOP_FIRST);
+  assert.equal(await site.update(image('s500')), 'PAUSED');
+  await site.plane.run(20_000);
+  site.app = () => 200;
+  for (const [taskIds, state] of [
+    [ids(site), 'PAUSED'],
+    [[], 'COMPLETED'],
+  ] as const) {
+    const failingRoutes = FailingRoutes.fromPartial({
+      routes: [{ name: 'web.test', response: '500', taskIds }],
+    });
+    // No agent's heartbeat replaces the report of this entry node.
+    const entry = Node.fromPartial({
+      id: 'entry',
+      spec: { availability: NodeSpec_Availability.PAUSE, membership: 1 },
+      status: { state: NodeStatus_State.READY },
+    });
+    await site.plane.store.update((tx) => {
+      const stored = tx.get('node', entry.id);
+      tx[stored ? 'update' : 'create']('node', { ...(stored ?? entry), failingRoutes });
+    });
+    assert.equal(await request(site, {}), state);
+  }
 });
