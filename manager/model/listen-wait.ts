@@ -9,8 +9,9 @@ import {
 } from '../../common/workloads/tasks/listening.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
 import { type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
+import { isUpdating, openCandidate } from './releases/facts.ts';
 import { claimOf, routesOf } from './routes/hosts.ts';
-import { isDirty } from './services/dirty.ts';
+import { isDirty, isOfThisUpdate } from './services/dirty.ts';
 import { listenTimeoutMs } from './services/update-config.ts';
 import { reasonOf } from './tasks/reason.ts';
 import { isRunnable, isRunning } from './tasks/tasks.ts';
@@ -52,8 +53,9 @@ export function listenWaitFor(service: Service, succession: Succession): ListenW
   const ports = currentTargets(service, old, inherited?.ports ?? openedPorts(listenStatusOf(old)));
   if (ports.length === 0) return undefined;
   const startupMs = (inherited ?? listenStatusOf(old))?.startupMs ?? 0;
+  const isRetry = openCandidate(service) && isUpdating(service) && !isOfThisUpdate(service, old);
   const hasTimedOut = inherited?.timeoutMs === 0 || reasonOf(old) === TaskReason.LISTEN_TIMEOUT;
-  const timeoutMs = isRestart && hasTimedOut ? 0 : listenTimeoutMs(service, startupMs);
+  const timeoutMs = isRestart && hasTimedOut && !isRetry ? 0 : listenTimeoutMs(service, startupMs);
   return { ports, timeoutMs, startupMs };
 }
 

@@ -18,6 +18,7 @@ import type { EarlierTarget } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { supportsLevel } from '../nodes/cluster-level.ts';
+import { releasesOf } from '../releases/record.ts';
 import { hasStableVersion, stableVersionOf } from '../services/canary.ts';
 import { changesTasks, isDirty } from '../services/dirty.ts';
 import { isRunnable, isRunning } from '../tasks/tasks.ts';
@@ -92,6 +93,12 @@ export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
     if (isHeld || !own.some(isCurrent)) add(index, own[0], own.filter(serves).length);
   const stable = stableVersionOf(service);
   if (hasStableVersion(service)) add(versionIndex(stable), stable);
+  // If the candidate is rejected, new tasks get the release before it.
+  const { accepted, barrier } = releasesOf(service);
+  const { spec, version: specVersion } = barrier?.release ?? accepted;
+  const fallback = { specVersion, endpoint: { spec: spec?.endpoint } };
+  const hasTasks = tasks.some((task) => versionIndex(task) === versionIndex(fallback));
+  if (spec && !hasTasks && changesTasks(spec, service.spec)) add(versionIndex(fallback), fallback);
   // The orchestrator may be creating a task of that version just now.
   const stored = tx.get('service', service.id);
   if (stored && changesTasks(stored.spec, service.spec))

@@ -15,7 +15,7 @@ import { openCandidate } from '../../model/releases/facts.ts';
 import { recordOf, releasesOf } from '../../model/releases/record.ts';
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { awaitsProbe, isUnproven, newResponseCheck } from '../../model/routes/response-check.ts';
-import { targetOfTask } from '../../model/routes/task-targets.ts';
+import { namesakeOf, targetOfTask } from '../../model/routes/task-targets.ts';
 import { changesTasks, isOld } from '../../model/services/dirty.ts';
 import { siblingsOf } from '../../model/services/slots.ts';
 import { runningTasks } from '../../model/serving.ts';
@@ -42,8 +42,9 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
     const own = spec && { ...spec, task: restarted, endpoint: one.endpoint?.spec };
     return !isOld(tx, { ...service, spec: own, specVersion: undefined }, one);
   };
+  const isJudged = openCandidate(service)?.check === Check.JUDGE;
   const isControl = (one: Task) =>
-    openCandidate(service)?.check !== Check.JUDGE ||
+    !isJudged ||
     (isAccepted(one) && (isOld(tx, service, one) || !changesTasks(spec, service.spec)));
   const olds = runningTasks(tx, service).filter((one) => !isUnproven(one) && isControl(one));
   const old = olds.find(({ slot }) => slot === task.slot) ?? olds[0];
@@ -54,7 +55,10 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
     .map((route) => {
       const asServed = (one: Task | undefined) =>
         one && subjectOf(one, route, targetOfTask({ route, service }, one));
-      const controls = [old, proven].flatMap((one) => asServed(one) ?? []);
+      // A forced update may have given the old task a target that was then rejected.
+      const before = isJudged ? namesakeOf(route, routesOf(spec)) : undefined;
+      const control = old && before?.port ? subjectOf(old, route, targetOf(before)) : asServed(old);
+      const controls = [control, asServed(proven)].filter((one) => one !== undefined);
       const subject = asServed(task);
       // Without a predecessor, no listen timeout would notice a wrong port.
       const mustListen = !task.listenWait && !old && !oldPorts.includes(route.port);

@@ -19,6 +19,7 @@ export type Check =
   | 'rollback refused'
   | 'setting restarts'
   | 'new slot'
+  | 'wrong target'
   | 'held alone'
   | 'good failed'
   | 'bad passed'
@@ -53,8 +54,12 @@ export class Oracle {
   #beforeRollback: ReadonlySet<string> | undefined;
   /** The tasks of a settled service, while only settings follow. */
   #steady: readonly TaskView[] = [];
-  /** The user waived the check of the stored release, or it had nothing better to be compared with. */
+  /** The user waived the check of the stored release. */
+  #isUnchecked = false;
+  /** It had nothing better to be compared with, or its failures are tolerated. */
   #isExcused = false;
+  /** Another write has come between the stack's rollback and its end. */
+  #isOvertaken = false;
   #heldAloneSince: number | undefined;
 
   constructor(first: Snapshot, fail: (check: Check, message: string) => void) {
@@ -66,12 +71,13 @@ export class Oracle {
   begin(operation: Operation): void {
     this.#command = { operation, before: this.#last };
     if (!SETTINGS.includes(operation.kind)) this.#steady = [];
+    if (operation.kind === 'update' || operation.kind === 'rollback') this.#isOvertaken = true;
     if (operation.kind === 'deploy') this.#barrierOfDeploy = this.#barrier;
   }
 
   end(isRefused: boolean): void {
     const { operation } = this.#command!;
-    if (!isRefused && this.#waivesCheck) this.#isExcused = true;
+    if (!isRefused && this.#waivesCheck) this.#isUnchecked = true;
     if (!isRefused && ['update', 'deploy', 'restart'].includes(operation.kind))
       this.#beforeRollback = undefined;
     this.#command = undefined;
@@ -83,7 +89,7 @@ export class Oracle {
     if (!isSame(last.release, next.release)) this.#seeWrite(last);
     const isDown = (task: TaskView) =>
       task.serves && task.answer === 503 && runs(task, this.#accepted);
-    this.#isExcused ||= next.continuesOnFailure || this.#waivesCheck || next.tasks.some(isDown);
+    this.#isExcused ||= next.continuesOnFailure || next.tasks.some(isDown);
     this.#seeOutcome(last);
     for (const task of next.tasks) {
       if (!last.tasks.some(({ id }) => id === task.id)) this.#seeNewTask(task, last);
@@ -95,6 +101,7 @@ export class Oracle {
         (task) => task.id === id && (task.serves || next.replicas >= this.#steady.length),
       ),
     );
+    this.#checkTargets();
     this.#checkHolds();
     this.#checkHandover(last);
   }
@@ -131,6 +138,7 @@ export class Oracle {
 
   get #waivesCheck(): boolean {
     const operation = this.#command?.operation;
+    if (operation?.kind === 'stack-rollback') return operation.revision !== undefined;
     return operation !== undefined && 'skipsCheck' in operation && operation.skipsCheck === true;
   }
 
@@ -141,6 +149,7 @@ export class Oracle {
     this.#steady = [];
     if (isWrite && isSame(release, { ...before.release, ...operation })) {
       this.#beforeRollback = undefined;
+      this.#isUnchecked = false;
       this.#isExcused = !isGood(this.#accepted) || this.#barrier !== undefined;
       return;
     }
@@ -154,7 +163,8 @@ export class Oracle {
   }
 
   #seeAutomaticRollback(last: Snapshot): void {
-    const isOfStack = last.stack === 'rolling_back';
+    const isOfStack = last.stack === 'rolling_back' && this.#last.update !== 'rollback_started';
+    this.#isOvertaken ||= !isOfStack;
     if (this.#barrier && (!isOfStack || this.#barrier === this.#barrierOfDeploy))
       this.#fail('behind held', `an automatic rollback went behind ${releaseName(this.#barrier)}`);
     if (!isOfStack) this.#reject(last.release);
@@ -165,7 +175,8 @@ export class Oracle {
     const isNews = update !== last.update;
     if (isNews && isPaused(update)) this.#reject(release);
     if (isNews && update === 'completed' && tasks.some(({ serves }) => serves)) {
-      if (isBad(release) && !this.#isExcused && !isSame(release, this.#accepted))
+      const isJudged = !this.#isExcused && !this.#isUnchecked && !this.#waivesCheck;
+      if (isBad(release) && isJudged && !isSame(release, this.#accepted))
         this.#fail('bad passed', `${releaseName(release)} was reported as completed`);
       this.#accept(release);
     }
@@ -174,12 +185,8 @@ export class Oracle {
       wanted.length > 0 && wanted.every((task) => runs(task, release) && task.hasStarted);
     if (update === 'paused' && hasReplacedAll && !runs(this.#accepted, release))
       this.#barrier ??= release;
-    if (
-      last.stack === 'rolling_back' &&
-      stack === 'failed' &&
-      this.#beforeRollback &&
-      canRun(release)
-    )
+    if (last.stack !== 'rolling_back') this.#isOvertaken = false;
+    else if (stack === 'failed' && !this.#isOvertaken && this.#beforeRollback && canRun(release))
       this.#fail('rollback refused', 'the rollback of the stack failed');
   }
 
@@ -193,7 +200,9 @@ export class Oracle {
     const name = releaseName(release);
     if (this.#beforeRollback && canRun(release))
       this.#fail('rollback refused', `the rollback to ${name} failed`);
-    if (isGood(release)) this.#fail('good failed', `${name} was reported as failed`);
+    // Without the check, a canary's visitors get the 503s of a migration.
+    const isExposed = this.#isUnchecked && natureOf(release.image) === 'migrating';
+    if (isGood(release) && !isExposed) this.#fail('good failed', `${name} was reported as failed`);
     if (!isSame(release, this.#accepted)) this.#rejected.add(name);
   }
 
@@ -210,6 +219,17 @@ export class Oracle {
     const hasOldTask = last.tasks.some((one) => one.serves && runs(one, this.#accepted));
     if (isRejected && !isRetried && isNewSlot && hasOldTask)
       this.#fail('new slot', `slot ${task.slot} got the rejected ${buildName(task)}`);
+  }
+
+  #checkTargets(): void {
+    const { tasks, release, update } = this.#last;
+    if (update !== 'paused' || !isGood(this.#accepted) || runs(release, this.#accepted)) return;
+    if (
+      tasks.some(
+        (task) => task.serves && runs(task, this.#accepted) && task.protocol === WRONG_PROTOCOL,
+      )
+    )
+      this.#fail('wrong target', 'a task of the accepted release got the rejected target');
   }
 
   #checkHolds(): void {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { PROGRESS_DEADLINE_MS } from '../../../manager/model/services/update-config.ts';
 import { simulate } from './simulate.ts';
 import type { Setup, Step } from './steps.ts';
 
@@ -15,8 +16,13 @@ const SETUP: Setup = {
 
 function scenario(title: string, setup: Partial<Setup>, steps: readonly Step[]): void {
   test(title, async () => {
-    const { failure } = await simulate({ seed: 1, setup: { ...SETUP, ...setup }, steps });
+    const { failure, virtualMs } = await simulate({
+      seed: 1,
+      setup: { ...SETUP, ...setup },
+      steps,
+    });
     assert.ifError(failure);
+    assert.ok(virtualMs < PROGRESS_DEADLINE_MS, 'only the progress deadline ended an update');
   });
 }
 
@@ -65,4 +71,20 @@ scenario('a wrong target that was set without tasks is rolled back', {}, [
 
 scenario('a canary gets no requests while it starts', { canary: 'automatic', hasVisitors: true }, [
   { kind: 'update', image: 'migrating:1' },
+]);
+
+scenario('a retry has the listen timeout again', { replicas: 2 }, [
+  { kind: 'update', image: 'not-listening:1' },
+  { kind: 'update' },
+]);
+
+scenario('a new slot of a paused service gets the accepted target', { order: 'start-first' }, [
+  { kind: 'label' },
+  { kind: 'update', image: 'good:1', protocol: 'https' },
+  { kind: 'scale', replicas: 2 },
+]);
+
+scenario('a rejected target excuses no later release', {}, [
+  { kind: 'update', protocol: 'https', forces: true },
+  { kind: 'update', image: 'error:1' },
 ]);

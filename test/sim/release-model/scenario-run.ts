@@ -16,8 +16,8 @@ const FIRST_DEPLOY_MS = 6_000;
 /** A stack's controller has written its services by then. */
 const COMMAND_MS = 150;
 const QUIET_TICKS = 2;
-/** Longer than a deploy's timeout and that of its rollback. */
-const SETTLE_MAX_MS = 240_000;
+/** A task without a listen timeout gets the progress deadline, in each of three slots. */
+const SETTLE_MAX_MS = 2_000_000;
 const COMMITS_MAX = 10_000;
 
 export class ReleaseViolation extends Error {
