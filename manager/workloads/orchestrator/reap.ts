@@ -2,6 +2,8 @@ import { groupBy } from '../../../common/base/group-by.ts';
 import type { Cluster, Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { byLastWrite } from '../../model/meta.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
+import { isOfThisUpdate } from '../../model/services/dirty.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import { isOwnFailure } from '../../model/tasks/reason.ts';
 import { restartHistory } from '../../model/tasks/restart-policy.ts';
@@ -44,6 +46,12 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
   const kept = tasks.filter((task) => !isOver(task)).sort(byAge);
   const versions = groupBy(kept, ({ canary }) => canary?.id);
   const needed = new Set([...versions.values()].flatMap(restartHistory));
+  // An update that tolerates failures would otherwise try the slot again without end.
+  const attempt =
+    service &&
+    isUpdating(service) &&
+    kept.find((task) => endedByItself(task) && isOwnFailure(task) && isOfThisUpdate(service, task));
+  if (attempt) needed.add(attempt);
   const historic = kept
     .filter((task) => isHistoric(task, node) && !needed.has(task))
     .sort(byLastWrite);

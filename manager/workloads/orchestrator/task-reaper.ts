@@ -10,6 +10,7 @@ import {
   type Key,
   keysFor,
 } from '../../controller/controller.ts';
+import { isUpdating } from '../../model/releases/facts.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import {
   hasEnded,
@@ -36,12 +37,14 @@ export class TaskReaper implements Controller {
     return keysFor('service', serviceIdsOf(tx.all('task')));
   }
 
-  keysOf({ kind, type, object }: StoreChange, tx: ReadTx): Key[] {
+  keysOf(change: StoreChange, tx: ReadTx): Key[] {
+    const { kind, type, object } = change;
     const wasFull = this.#isStoreFull;
     this.#isStoreFull = isFull(tx);
     if (this.#isStoreFull && !wasFull) return [CLUSTER];
     if (kind === 'cluster' || (kind === 'node' && type === 'remove')) return [CLUSTER];
-    if (kind === 'service' && type === 'remove') return [{ kind, id: object.id }];
+    if (kind === 'service' && (type === 'remove' || endsUpdate(change)))
+      return [{ kind, id: object.id }];
     if (kind !== 'task' || type === 'remove') return [];
     return !isRunnable(object) || hasEnded(object)
       ? [{ kind: 'service', id: object.serviceId }]
@@ -61,6 +64,11 @@ export class TaskReaper implements Controller {
       if (task && task.desiredState >= desiredState) tx.remove('task', id);
     });
   }
+}
+
+function endsUpdate(change: StoreChange): boolean {
+  if (change.kind !== 'service' || change.type !== 'update') return false;
+  return isUpdating(change.old) && !isUpdating(change.object);
 }
 
 function isFull(tx: ReadTx): boolean {

@@ -156,8 +156,9 @@ export class Oracle {
     const isNamed = operation?.kind === 'stack-rollback' && operation.revision !== undefined;
     if (!isNamed && this.#rejected.has(releaseName(release)))
       this.#fail('rejected release', `a rollback installed ${releaseName(release)}`);
-    if (operation?.kind !== 'rollback' && operation?.kind !== 'stack-rollback')
-      this.#seeAutomaticRollback(last);
+    const isOfStack =
+      operation?.kind === 'stack-rollback' && this.#last.update !== 'rollback_started';
+    if (operation?.kind !== 'rollback' && !isOfStack) this.#seeAutomaticRollback(last);
     this.#accept(release);
     this.#beforeRollback = new Set(tasks.map(({ id }) => id));
   }

@@ -88,3 +88,9 @@ scenario('a rejected target excuses no later release', {}, [
   { kind: 'update', protocol: 'https', forces: true },
   { kind: 'update', image: 'error:1' },
 ]);
+
+scenario(
+  'an update that tolerates failures ends without a task history',
+  { replicas: 2, order: 'start-first', failureAction: 'continue' },
+  [{ kind: 'reap' }, { kind: 'update', image: 'unavailable:1' }],
+);
