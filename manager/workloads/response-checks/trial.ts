@@ -103,7 +103,7 @@ export class Trial {
     this.#comparison.closeStrata(elapsedMs, isComplete);
     const hasControl = this.#recentOf('stable').requests > 0;
     const failure = hasControl ? this.#failure(isComplete) : this.#failureWithoutControl();
-    const earliestMs = hasControl ? 2 * TRIAL_MS : this.#init.outageMs;
+    const earliestMs = hasControl || doubt ? 2 * TRIAL_MS : this.#init.outageMs;
     if (failure) return elapsedMs < earliestMs ? { kind: 'pending' } : { kind: 'failed', failure };
     const { requests } = this.#totals.canary;
     if (doubt && !this.#overrulesProbe())

@@ -23,6 +23,7 @@ import {
 } from '../../../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_FailureAction as FailureAction,
+  NodeState,
   UpdateConfig,
 } from '../../../../../proto/gen/swarm/types.ts';
 import type { WebInit } from '../canary/bench.ts';
@@ -252,7 +253,7 @@ test("a retry in place fails while clients' requests do", async (t) => {
     const entry = Node.fromPartial({
       id: 'entry',
       spec: { availability: NodeSpec_Availability.PAUSE, membership: 1 },
-      status: { state: NodeStatus_State.READY },
+      status: { state: NodeState.READY },
     });
     await site.plane.store.update((tx) => {
       const stored = tx.get('node', entry.id);
@@ -260,4 +261,13 @@ test("a retry in place fails while clients' requests do", async (t) => {
     });
     assert.equal(await request(site, {}), state);
   }
+});
+
+test('visitors do not give a single task that answers 400 the time of an outage', async (t) => {
+  const site = await start(t, STOP_FIRST);
+  site.rps = 5;
+  await site.plane.run(10_000);
+  await site.submit(image('s400'));
+  await site.plane.run(45_000);
+  assert.ok(isRejected(site.service));
 });
