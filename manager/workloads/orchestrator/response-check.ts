@@ -11,7 +11,6 @@ import type { ReadTx } from '../../store/types.ts';
 /** The part of a `ServiceView` that decides on a check. */
 interface View {
   readonly tasks: readonly Task[];
-  readonly mark?: unknown;
   readonly read: <T>(read: (tx: ReadTx) => T) => T;
 }
 
@@ -20,7 +19,7 @@ const servingTasks = new WeakMap<View, { readonly count: number; readonly hasOld
 
 /**
  * A candidate's tasks are checked, and any other that takes over from one that serves. A task is held
- * only while clients have another, and a canary's share bounds what its tasks get.
+ * only while clients have another. A canary's first tasks have none, and get no share before they pass.
  */
 export function responseCheckFor(
   service: Service,
@@ -37,8 +36,7 @@ export function responseCheckFor(
     ? candidate.check !== Check.NONE
     : isBeside || (hasOld && isUpdating(service));
   if (!isChecked || !view.read(judgesResponses)) return undefined;
-  const hasOther = isBeside || count > slot.filter(serves).length;
-  return { ...check, holdsTraffic: hasOther && !view.mark };
+  return { ...check, holdsTraffic: isBeside || count > slot.filter(serves).length };
 }
 
 function servingIn(service: Service, view: View): { count: number; hasOld: boolean } {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { RESPONSE_TIMEOUT_LABEL } from '../../../../../common/edge/routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../../../../../common/edge/routes/route.ts';
 import { LISTEN_TIMEOUT_LABEL } from '../../../../../common/workloads/labels/listen-timeout.ts';
 import { isRejected, openCandidate } from '../../../../../manager/model/releases/facts.ts';
@@ -238,7 +239,7 @@ test('a rollback to the earlier release passes over a scale and a forced restart
 });
 
 test("a retry in place fails while clients' requests do", async (t) => {
-  const site = await start(t, STOP_FIRST);
+  const site = await start(t, { ...STOP_FIRST, labels: { [RESPONSE_TIMEOUT_LABEL]: '3s' } });
   assert.equal(await site.update(image('s500')), 'PAUSED');
   await site.plane.run(20_000);
   site.app = () => 200;
@@ -270,4 +271,12 @@ test('visitors do not give a single task that answers 400 the time of an outage'
   await site.submit(image('s400'));
   await site.plane.run(45_000);
   assert.ok(isRejected(site.service));
+});
+
+test("the task that a canary's later step adds gets no requests while it starts", async (t) => {
+  const site = await start(t, { replicas: 2, policy: 'steps=10/100,interval=5s' });
+  site.app = ({ taskId }) => (taskId === site.tasks[3]?.id ? 503 : 200);
+  await site.submit();
+  await site.plane.run(40_000);
+  assert.deepEqual([site.tasks.length, site.running], [4, 'v1 v1 v2']);
 });
