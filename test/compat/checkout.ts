@@ -18,7 +18,7 @@ const BUILD = `
   else
     install_packages
     npm run --silent build
-    [ ! -d dist/test/lab ] || node dist/test/lab/write-programs.js dist/programs
+    [ ! -f dist/test/lab/write-programs.js ] || node dist/test/lab/write-programs.js dist/programs
   fi
   touch .built`;
 
