@@ -54,7 +54,8 @@ export function fieldLines(fields: readonly FieldChange[], scope: Scope = {}): L
 
 const NO_EFFECT = 'only defaults or internal labels differ';
 const REPLACED = 'the service cannot be updated in place';
-const UNSEEN = 'a job runs again, an unfinished update resumes, or a list is reordered';
+const UNSEEN =
+  'a failed or unfinished update is tried again, a job runs again, or a list is reordered';
 const FORCED = 'a forced restart';
 const FORCED_BY_STACK = 'a dependency restarts, or its tasks have failed';
 

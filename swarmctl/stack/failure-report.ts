@@ -40,20 +40,22 @@ export async function examine(context: Context, service: StackServiceStatus): Pr
   return { service, explanation, task };
 }
 
-/** Waits for the service's own rollback, if one is under way. Resolves with whether one has completed after `since`. */
+/** Waits for the service's own rollback, if one is under way. Resolves with how one has ended after `since`. */
 export async function awaitRollback(
   { api }: Context,
   { service: { ID } }: Failure,
   since: string | undefined,
   onWait: () => void,
-): Promise<boolean> {
-  if (!ID) return false;
+): Promise<'completed' | 'paused' | undefined> {
+  if (!ID) return undefined;
   const answers = poll(() => api.get<ServiceObject>(`/services/${ID}`).catch(ignoreNotFound));
   for (;;) {
     const { State, CompletedAt = '' } = (await answers.next()).value?.UpdateStatus ?? {};
     // A deploy that fails before it updates the service leaves the status of an earlier one.
     const isEarlier = Date.parse(CompletedAt) < Date.parse(since ?? '');
-    if (State !== 'rollback_started') return State === 'rollback_completed' && !isEarlier;
+    if (State === 'rollback_paused') return 'paused';
+    if (State !== 'rollback_started')
+      return State === 'rollback_completed' && !isEarlier ? 'completed' : undefined;
     onWait();
   }
 }

@@ -28,6 +28,9 @@ function changeTask(tx: WriteTx, action: Extract<Action, { taskId: string }>): v
     case 'unplan':
       if (task.plannedMove) tx.update('task', { ...task, plannedMove: undefined });
       break;
+    case 'extend':
+      tx.update('task', { ...task, listenWait: action.listenWait });
+      break;
     case 'promote':
       if (task.prepared) tx.update('task', { ...task, prepared: undefined });
       break;

@@ -3,7 +3,7 @@ import { newId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import type { CanaryTask } from '../../../proto/gen/swarm/canary.ts';
 import type { Cluster, Endpoint, Node, Service } from '../../../proto/gen/swarm/objects.ts';
-import { Task } from '../../../proto/gen/swarm/objects.ts';
+import { type ListenWait, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { listenWaitFor } from '../../model/listen-wait.ts';
@@ -52,6 +52,7 @@ export type Action =
   | { readonly kind: 'desire'; readonly taskId: string; readonly state: TaskState }
   | { readonly kind: 'stop'; readonly taskId: string }
   | { readonly kind: 'unplan'; readonly taskId: string }
+  | { readonly kind: 'extend'; readonly taskId: string; readonly listenWait: ListenWait }
   | { readonly kind: 'promote'; readonly taskId: string }
   | { readonly kind: 'mark'; readonly taskId: string; readonly mark: CanaryTask | undefined }
   | {

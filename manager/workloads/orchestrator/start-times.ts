@@ -1,9 +1,10 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
-import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import type { ListenWait, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
 import { isUpdating } from '../../model/releases/facts.ts';
 import { moveIn, slotKey } from '../../model/services/slots.ts';
+import { listenTimeoutMs } from '../../model/services/update-config.ts';
 import { hasHostPorts, targetStateOf } from '../../model/specs/modes.ts';
 import { restartOf } from '../../model/tasks/restart-policy.ts';
 import {
@@ -29,6 +30,7 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
     yield;
     const runnable = plan.runnable(key);
     for (const task of runnable) {
+      if (task.listenWait) extendWait(plan, task, task.listenWait);
       if (task.desiredState !== TaskState.READY || task.prepared || moveIn(runnable)?.next === task)
         continue;
       const due = startTime(plan, starts, task);
@@ -39,6 +41,14 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
       }
     }
   }
+}
+
+/** A listen timeout is raised for a migration that is under way. */
+function extendWait(plan: Plan, task: Task, wait: ListenWait): void {
+  if (stateOf(task) >= TaskState.RUNNING || wait.timeoutMs === 0) return;
+  const timeoutMs = listenTimeoutMs(plan.service, wait.startupMs);
+  if (timeoutMs > wait.timeoutMs)
+    plan.actions.push({ kind: 'extend', taskId: task.id, listenWait: { ...wait, timeoutMs } });
 }
 
 /** Without a memory of it: the restart delay, unless the task before was stopped on purpose. */

@@ -23,6 +23,7 @@ import { serviceChanges } from '../../model/specs/spec-changes.ts';
 import { imageOf } from '../../model/specs/specs.ts';
 import { nextLogicalTime, updateTime } from '../../model/tasks/logical-time.ts';
 import { byAge, isRunnable } from '../../model/tasks/tasks.ts';
+import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { portConflict } from '../allocator/ports.ts';
 import { rejectedRevisions } from './revisions.ts';
@@ -108,7 +109,14 @@ function rejection(
   if (removed.length > 0) return held(`the previous spec uses the removed ${removed.join(', ')}`);
   const refusal = automaticRollbackRefusal(tx, service, spec);
   if (refusal) return held(`the previous spec is refused: ${refusal.message}`);
-  return { kind: 'reject', failure: { ...failure, loss }, restored: spec };
+  // It has answered requests, so it was past the point at which servers migrate.
+  const data =
+    failure.isOfResponses &&
+    !isTarget &&
+    mustStopFirst(service) &&
+    'the data of its volume was not restored, and the failed release may have migrated it';
+  const losses = [loss, data].filter(Boolean).join('; ') || undefined;
+  return { kind: 'reject', failure: { ...failure, loss: losses }, restored: spec };
 }
 
 /** Leaves out the ports that other services have published since the service gave them up. */

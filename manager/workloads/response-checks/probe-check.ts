@@ -102,14 +102,20 @@ export class ProbeCheck {
       return limits.closed > 0 && (before || subject.mustListen) ? regression : 'passed';
     // Many applications have no page at their root, but few answer it with an error.
     const isExcused = answer.grade < GRADES.broken && (!before || mayLackPage);
-    const isWorse = !isExcused && (!before || rankOf(before) < rankOf(answer));
+    const isWorse = !isExcused && (!before || !excuses(before, answer));
     if (isWorse && answer.grade > GRADES.fine) return regression;
-    if (isWorse) this.warning = describe(regression);
+    if (isWorse || rankOf(answer) > GRADES.missing) this.warning = describe(regression);
     else if (route.checkPath && answer.grade === GRADES.missing)
       this.warning = `the check path ${name} answers ${answer.text}, which proves nothing`;
     this.answers.set(name, answer);
     return 'passed';
   }
+}
+
+/** A maintenance page says nothing of the application behind it, so it excuses no error but another one. */
+function excuses(before: Answer, answer: Answer): boolean {
+  const isMaintenance = before.text === '503' && !answer.limit;
+  return rankOf(answer) <= (isMaintenance ? GRADES.missing : rankOf(before));
 }
 
 function describe({ name, answer, before }: Regression, during = ''): string {

@@ -2,10 +2,16 @@
 
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
-import { isRejected, rollbackTarget, rolloutOf } from '../../model/releases/facts.ts';
+import {
+  isRejected,
+  isUpdatePaused,
+  rollbackTarget,
+  rolloutOf,
+} from '../../model/releases/facts.ts';
 import { recordOf } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
 import { stackOf } from '../../store/index-keys.ts';
 
 /** For a paused or rolled back update. */
@@ -21,6 +27,15 @@ function fixAdvice(service: Service): string {
   if (kind === RolloutKind.RESTART && !isRejected(service)) {
     const command = stack ? `stack restart -p ${stack} ${name}` : `service update --force ${name}`;
     return `Fix the cause and run "swarmctl ${command}".`;
+  }
+  if (kind === RolloutKind.ROLLBACK && isUpdatePaused(service)) {
+    const forward = isRejected(service)
+      ? `, or undo the rollback with "swarmctl service rollback ${name}"`
+      : '';
+    const data = mustStopFirst(service)
+      ? ' If a newer release has migrated its data, it needs such a release, or a backup.'
+      : '';
+    return `Fix the cause and update the service again${forward}.${data}`;
   }
   // A barrier stops only automatic rollbacks.
   const isBlocked = failure?.obstacle && !recordOf(service).barrier;
@@ -42,4 +57,11 @@ function skipRemedy(service: Service): string {
   return recordOf(service).candidate
     ? `accept it with "swarmctl service update --skip-response-check ${nameOf(service.spec)}"`
     : 'repeat the update with --skip-response-check';
+}
+
+/** A timeout of updates, as the user of this service sets it. */
+export function timeoutSetting(service: Service, kind: 'listen' | 'response'): string {
+  return stackOf('service', service)
+    ? `the label swarm.update.${kind}-timeout in deploy.labels`
+    : `--update-${kind}-timeout`;
 }

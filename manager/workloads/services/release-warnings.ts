@@ -72,7 +72,8 @@ function skippedWarnings(service: Service, target: ServiceSpec): string[] {
     ];
   const skipped = !candidate && !changesRelease(earlier?.spec, target) && earlier?.skippedImage;
   const image = barrier ? imageOf((barrier.release ?? service).spec?.task) : skipped;
-  if (!image) return [];
+  // Undoing a failed rollback leads forward.
+  if (!image || (kind === RolloutKind.ROLLBACK && hasReplacedAll(service))) return [];
   return [
     `this rollback ${hasReplacedAll(service) ? 'leaves' : 'skips'} a rejected release (${shortImage(image)}) that had replaced every task. If it migrated data, check that the older release can read it.`,
   ];

@@ -4,7 +4,6 @@ import type {
   StackApplyOptions,
   StackObject,
   StackPlan,
-  StackRevision,
   StackState,
 } from '../../../common/api/stacks/stack.ts';
 import { notableData } from '../../../common/stacks/data-text.ts';
@@ -25,6 +24,7 @@ import { revisionsOf, stackFilter, stackPath } from '../api.ts';
 import { awaitRollback, examine, type Failure, failureLines } from '../failure-report.ts';
 import { progressLines } from '../progress-lines.ts';
 import { StackCanaries } from './canaries.ts';
+import { outcomeOf, type Rollbacks } from './outcome.ts';
 
 /** The flags that `stack deploy` and `stack rollback` share. */
 export interface ApplyFlags {
@@ -173,19 +173,20 @@ async function waitUntilDeployed(
     if (hasProgress) await canaries.warnOfSkipped(name, revision);
     if (stack.State !== 'failed' && followed === revision) return stack;
     const reports = canaries.failures();
-    const rolledBack: string[] = [];
+    const rollbacks: Rollbacks = { completed: [], paused: [] };
     const revisions = await revisionsOf(context, name).catch(() => []);
     const since = revisions.find(({ Revision }) => Revision === revision)?.CreatedAt;
     for (const failure of await Promise.all(failures.values())) {
       const { Key, ID = Key } = failure.service;
       const onWait = () => screen.show([escapeLine(`Waiting for the rollback of ${Key}...`)]);
-      if (stack.State === 'failed' && (await awaitRollback(context, failure, since, onWait)))
-        rolledBack.push(Key);
+      const end =
+        stack.State === 'failed' && (await awaitRollback(context, failure, since, onWait));
+      if (end) rollbacks[end].push(Key);
       reports.set(ID, await failureLines(context, failure, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
     if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
-    throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rolledBack))}`);
+    throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rollbacks))}`);
   }
   return undefined;
 }
@@ -220,30 +221,6 @@ async function endedWell(
       `revision ${revision} of stack ${stack.Name} ${outcome} superseded by revision ${stack.Revision}`,
     ),
   );
-}
-
-function outcomeOf(
-  { Message, Name, Revision, Services, State }: StackObject,
-  revisions: readonly StackRevision[],
-  revision: number,
-  rolledBack: readonly string[],
-): string {
-  const failed = `Revision ${revision} of stack ${Name} failed`;
-  if (State === 'rolled-back') {
-    const exceptions = revisions.find((one) => one.Revision === Revision)?.Message;
-    return `${failed}, and was rolled back${exceptions ? ` in part: ${exceptions}` : ''}.`;
-  }
-  if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
-  const canRollBack = revisions.some((one) => one.Revision < revision && one.State === 'deployed');
-  if (rolledBack.length > 0) {
-    const rest =
-      canRollBack && Services.length > rolledBack.length
-        ? ` Its other changes stay, unless you run "swarmctl stack rollback ${Name}".`
-        : '';
-    return `${failed}, and ${rolledBack.join(', ')} ${rolledBack.length > 1 ? 'were' : 'was'} rolled back. Fix the cause and deploy again.${rest}`;
-  }
-  const remedy = canRollBack ? `, or run "swarmctl stack rollback ${Name}"` : '';
-  return `${failed}. Fix the cause and deploy again${remedy}.`;
 }
 
 export function parseTimeout(value: string): number {

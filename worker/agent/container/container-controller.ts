@@ -116,10 +116,11 @@ export class ContainerController implements Controller {
   }
 
   update(task: Task): void {
-    const { canary, responseCheck } = task;
+    const { canary } = task;
     this.#allowLists.update(task);
     this.#reconcileAllowLists();
-    this.#responses.update(responseCheck);
+    this.#responses.update(task);
+    this.#ports.update(task);
     this.#canary = canary;
     this.#owner = task.owner;
     this.#reconcileMark();

@@ -8,8 +8,9 @@ import { recordOf } from '../../../model/releases/record.ts';
 import { culpritOf, reasonOf, sidecarOf } from '../../../model/tasks/reason.ts';
 import { stateOf } from '../../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../../model/thresholds.ts';
+import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
 import { stackOf } from '../../../store/index-keys.ts';
-import { responseAdvice } from '../../../workloads/services/release-advice.ts';
+import { responseAdvice, timeoutSetting } from '../../../workloads/services/release-advice.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';
 import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
 
@@ -135,7 +136,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'bad-responses',
       text: 'failed the check of its responses',
       details: [error],
-      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise --update-response-timeout.${remedy}`,
+      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise ${timeoutSetting(service, mustStopFirst(service) ? 'listen' : 'response')}.${remedy}`,
     };
   }
   if (reason === TaskReason.UNHEALTHY) {

@@ -7,6 +7,7 @@ import { listenStatusOf } from '../../../model/listen-wait.ts';
 import { hasRestrictedPort } from '../../../model/networks/allow-lists.ts';
 import { routedPortRemedy } from '../../../model/routes/port-remedy.ts';
 import { stackOf } from '../../../store/index-keys.ts';
+import { timeoutSetting } from '../../../workloads/services/release-advice.ts';
 import { serviceRef, updateCommand } from '../describe.ts';
 
 /** What to do about a routed or published port that the task has never opened. */
@@ -47,7 +48,7 @@ function publishedPortRemedy(
 
 /** The same for a task that an update or a move waits for. */
 export function awaitedPortAdvice(task: Task, service: Service): string {
-  return `${portAdvice(task, service)} --update-listen-timeout sets how long a new task may take; with 0 and --force, it starts without a wait.`;
+  return `${portAdvice(task, service)} If it only needs longer, raise ${timeoutSetting(service, 'listen')}; with 0, new tasks start without a wait.`;
 }
 
 function portChange(

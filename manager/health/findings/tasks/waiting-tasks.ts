@@ -111,7 +111,8 @@ function startPhase(task: Task): { text: string; advice: string } {
   if (reasonOf(task) === TaskReason.AWAITING_RESPONSE) {
     return {
       text: 'waiting until it answers its routes as well as the old version',
-      advice: 'Read its logs. --update-response-timeout sets how long it may take.',
+      advice:
+        'Read its logs. The listen and response timeouts of the service set how long it may take.',
     };
   }
   if (state === TaskState.STARTING) {

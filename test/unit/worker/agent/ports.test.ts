@@ -105,3 +105,13 @@ test('sockets are read every 10 s, and never without a published port or for a r
   }
   assert.deepEqual(reads, [0, 0, 6]);
 });
+
+test('a timeout that is raised applies to the wait under way', async (t) => {
+  const world = await started(t, [], WAIT);
+  const waiting = world.manager.task('t');
+  await world.manager.store.update((tx) =>
+    tx.update('task', { ...waiting, listenWait: { ...waiting.listenWait!, timeoutMs: 600_000 } }),
+  );
+  await world.run(200_000);
+  assert.match(world.manager.task('t').status?.message ?? '', /timeout 10m/);
+});

@@ -37,7 +37,7 @@ export class PortWatch {
   readonly #find: () => Container | undefined;
   readonly #targets: readonly string[];
   readonly #sampled = new Trigger();
-  readonly #wait: ListenWait | undefined;
+  #wait: ListenWait | undefined;
   #status: ListenStatus | undefined;
   #hintChanges = 0;
 
@@ -48,6 +48,10 @@ export class PortWatch {
     this.#targets = [...new Set(ports.map(targetOf))];
     this.#status = task.status?.container?.listening;
     this.#wait = task.listenWait;
+  }
+
+  update({ listenWait }: Task): void {
+    this.#wait = listenWait;
   }
 
   /** Undefined without watched ports, and until the sockets have been read. */
@@ -90,11 +94,11 @@ export class PortWatch {
   /** Resolves when the ports of the task's wait are open. Requires `follow`. */
   async untilOpen(signal: AbortSignal, report: Report): Promise<void> {
     const { clock } = this.#components;
-    const timeoutMs = this.#wait?.timeoutMs ?? 0;
-    const deadline = clock.monotonic() + (timeoutMs || Infinity);
+    const since = clock.monotonic();
     while (this.#status && this.#missing().length > 0) {
+      const timeoutMs = this.#wait?.timeoutMs ?? 0;
       const [ports, found] = [this.#missing().join(', '), listeningText(this.#status)];
-      if (clock.monotonic() >= deadline) {
+      if (clock.monotonic() - since >= (timeoutMs || Infinity)) {
         const error = new Error(`${listenTimeoutText(ports, timeoutMs)}; ${found}`);
         throw withReason(error, TaskReason.LISTEN_TIMEOUT);
       }

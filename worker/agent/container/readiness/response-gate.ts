@@ -17,21 +17,22 @@ const HOLD_MARGIN_MS = 60_000;
 /** Carries out the leader's verdict on a task's responses. */
 export class ResponseGate {
   readonly #clock: Clock;
-  readonly #holdMs: number;
+  #holdMs = 0;
   readonly #changed = new Trigger();
   #check: ResponseCheck | undefined;
 
-  constructor(clock: Clock, { responseCheck, listenWait }: Task) {
+  constructor(clock: Clock, task: Task) {
     this.#clock = clock;
+    this.update(task);
+  }
+
+  update({ responseCheck, listenWait }: Task): void {
     this.#check = responseCheck;
     this.#holdMs =
       HOLD_TIMEOUTS * (responseCheck?.timeoutMs ?? 0) +
       (listenWait?.timeoutMs ?? 0) +
       HOLD_MARGIN_MS;
-  }
 
-  update(check: ResponseCheck | undefined): void {
-    this.#check = check;
     this.#changed.fire();
   }
 
@@ -43,7 +44,12 @@ export class ResponseGate {
   async untilAdmitted(signal: AbortSignal, report: Report): Promise<void> {
     report('waiting for the check of its responses', { reason: TaskReason.AWAITING_RESPONSE });
     const decided = this.#until(() => !this.isHolding, signal);
-    await endsWithin(this.#clock, this.#holdMs, decided, signal);
+    // The timeout may be raised meanwhile.
+    for (let waitedMs = 0; waitedMs < this.#holdMs; ) {
+      const leftMs = this.#holdMs - waitedMs;
+      if (await endsWithin(this.#clock, leftMs, decided, signal)) return;
+      waitedMs += leftMs;
+    }
   }
 
   /** Like `running`, but rejects when the task fails its check. */

@@ -9,8 +9,9 @@ import { routesOf } from '../../../../../manager/model/routes/hosts.ts';
 import { targetOfTask } from '../../../../../manager/model/routes/task-targets.ts';
 import { withReplicas } from '../../../../../manager/model/services/autoscale.ts';
 import { withForcedUpdate } from '../../../../../manager/model/services/dirty.ts';
-import { containerOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
+import { containerOf, imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import { isRunning } from '../../../../../manager/model/tasks/tasks.ts';
+import { failureAdvice } from '../../../../../manager/workloads/services/release-advice.ts';
 import { releaseWarnings } from '../../../../../manager/workloads/services/release-warnings.ts';
 import type { UpdateServiceRequest } from '../../../../../proto/gen/swarm/control.ts';
 import { Node } from '../../../../../proto/gen/swarm/objects.ts';
@@ -279,4 +280,45 @@ test("the task that a canary's later step adds gets no requests while it starts"
   await site.submit();
   await site.plane.run(40_000);
   assert.deepEqual([site.tasks.length, site.running], [4, 'v1 v1 v2']);
+});
+
+test('a maintenance page excuses no error of the next release, and an error that stays is reported', async (t) => {
+  const site = await start(t, { image: 's503' });
+  for (const name of ['s500', 's400']) assert.equal(await site.update(image(name)), 'PAUSED');
+  assert.equal(await site.update(image('s503b')), 'COMPLETED');
+  assert.match(releasesOf(site.service).accepted.warning ?? '', /got 503 .* 503 from the old one/);
+});
+
+test("the automatic rollback of a volume's writer says that its data stays", async (t) => {
+  const site = await start(t, { spec: { update: { failureAction: FailureAction.ROLLBACK } } });
+  const mounts = [
+    Mount.fromPartial({ type: Mount_MountType.VOLUME, source: 'data', target: '/data' }),
+  ];
+  await site.update((spec) => withContainer(spec, { mounts }));
+  assert.equal(await site.update(image('s500')), 'ROLLBACK_COMPLETED');
+  assert.match(site.service.updateStatus?.message ?? '', /may have migrated/);
+});
+
+test('a longer listen timeout reaches a task that is starting', async (t) => {
+  const site = await start(t);
+  await site.submit(image('s503'));
+  await site.plane.run(3_000);
+  const listenWait = { ports: ['80/tcp'], timeoutMs: 150_000, startupMs: 0 };
+  await site.plane.store.update((tx) => tx.update('task', { ...site.tasks[1]!, listenWait }));
+  await site.submit(label(LISTEN_TIMEOUT_LABEL, '10m'));
+  await site.plane.run(500_000);
+  assert.deepEqual([site.tasks[1]?.listenWait?.timeoutMs, site.running], [600_000, 'v1']);
+});
+
+test('a rollback that fails names the way back', async (t) => {
+  const site = await start(t);
+  await site.update(image('v2'));
+  const ended = request(site, { rollback: 1 });
+  const stop = site.plane.store.subscribe(() => {
+    const task = site.tasks.find((one) => isRunning(one) && imageOf(one.spec) === 'v1');
+    if (task) site.plane.nodes.find(({ id }) => id === task.nodeId)?.engine.exit(task.id, 1);
+  });
+  assert.equal(await ended, 'ROLLBACK_PAUSED');
+  stop();
+  assert.match(failureAdvice(site.service), /swarmctl service rollback app_web/);
 });
