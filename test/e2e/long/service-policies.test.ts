@@ -7,8 +7,9 @@ import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
 
+/** It passes the leader's probe, so that clients' requests decide. */
 const SERVER = `mkdir -p /www/cgi-bin && cd /www
-  printf '#!/bin/sh\\necho "Status: $STATUS X"; echo; echo $VERSION' >cgi-bin/index.cgi
+  printf '#!/bin/sh\\n[ "$HTTP_USER_AGENT" = swarm-update-check ] && STATUS=200\\necho "Status: $STATUS X"; echo; echo $VERSION' >cgi-bin/index.cgi
   chmod +x cgi-bin/index.cgi && exec httpd -f -p 80`;
 
 describe('service policies', { skip: noLab }, () => {
