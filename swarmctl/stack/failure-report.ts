@@ -83,7 +83,14 @@ async function servingLine(context: Context, { service, task }: Failure): Promis
     ({ DesiredState, Status }) => DesiredState === 'running' && Status.State === 'running',
   );
   const newest = tasks.toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))[0];
-  const old = running.filter(({ Spec }) => !isDeepStrictEqual(Spec, (task ?? newest)?.Spec));
+  // A rejected change of routes has no tasks of its own.
+  const isRestored =
+    !task &&
+    (await context.api.get<ServiceObject>(`/services/${ID}`).catch(() => undefined))?.Releases
+      ?.RolledBack;
+  const old = running.filter(
+    ({ Spec }) => isRestored || !isDeepStrictEqual(Spec, (task ?? newest)?.Spec),
+  );
   if (ID && old.length > 0) {
     const isDown = (await fetchDiagnosis(context.api, 'service', ID))?.serving === false;
     const isNew = ({ CreatedAt }: TaskObject) =>

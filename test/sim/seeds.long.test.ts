@@ -5,5 +5,4 @@ import { seedRange, testSeeds } from './batch/test-seeds.ts';
 testSeeds('drawn', seedRange(1_003, 12));
 testSeeds('all', seedRange(4, 30));
 testSeeds('data', seedRange(7, 50));
-testSeeds('releases', seedRange(6, 200));
 testSeeds('load', seedRange(2, 6));

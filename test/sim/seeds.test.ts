@@ -18,6 +18,5 @@ test('the same seed gives the same run, event for event', async () => {
 testSeeds('drawn', seedRange(1_001, 2));
 testSeeds('all', seedRange(1, 3));
 testSeeds('data', seedRange(1, 6));
-testSeeds('releases', seedRange(1, 5));
 testSeeds('load', seedRange(1, 1));
 for (const [faults, seeds] of Object.entries(REGRESSION_SEEDS)) testSeeds(faults as Suite, seeds);

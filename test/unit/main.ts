@@ -13,7 +13,7 @@ const FILE_TIMEOUT_MS = 600_000;
 /** For a process whose event loop is blocked. */
 const PROCESS_TIMEOUT_MS = 1_800_000;
 /** These measure their process, or replace its event loop. */
-const ALONE = /\/hostile\.test|^sim\/(budgets|control-plane|volume-claims)/;
+const ALONE = /\/hostile\.test|^sim\/(budgets|control-plane|release-model|volume-claims)/;
 /** Parts of a module that mostly wait for the kernel and for containers. The first match counts. */
 const SPLIT = {
   kernel: /\.kernel\./,

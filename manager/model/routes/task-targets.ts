@@ -94,11 +94,12 @@ export function oldVersionsOf(tx: ReadTx, service: Service): OldVersion[] {
   const stable = stableVersionOf(service);
   if (hasStableVersion(service)) add(versionIndex(stable), stable);
   // If the candidate is rejected, new tasks get the release before it.
-  const { accepted, barrier } = releasesOf(service);
+  const { accepted, barrier, candidate } = releasesOf(service);
   const { spec, version: specVersion } = barrier?.release ?? accepted;
   const fallback = { specVersion, endpoint: { spec: spec?.endpoint } };
   const hasTasks = tasks.some((task) => versionIndex(task) === versionIndex(fallback));
-  if (spec && !hasTasks && changesTasks(spec, service.spec)) add(versionIndex(fallback), fallback);
+  if (candidate && spec && !hasTasks && changesTasks(spec, service.spec))
+    add(versionIndex(fallback), fallback);
   // The orchestrator may be creating a task of that version just now.
   const stored = tx.get('service', service.id);
   if (stored && changesTasks(stored.spec, service.spec))
@@ -179,5 +180,24 @@ export function changesRelease(
     const before = namesakeOf(route, routesOf(from));
     return route.port && before?.port && targetKey(targetOf(before)) !== targetKey(targetOf(route));
   };
-  return changesTasks(from, to) || routesOf(to).some(isRetargeted);
+  return (
+    changesTasks(from, to) ||
+    routesOf(to).some((route) => isRetargeted(route) || replacedHost(route, from, to))
+  );
+}
+
+/** The route of `from` whose clients `route` gets under another host name, by a rename or a new redirect. */
+export function replacedHost(
+  route: Route,
+  from: ServiceSpec | undefined,
+  to: ServiceSpec | undefined,
+): Route | undefined {
+  if (!route.port) return undefined;
+  const after = new Map(routesOf(to).map((one) => [routeName(one), one]));
+  const isNew = !namesakeOf(route, routesOf(from));
+  return routesOf(from).find((old) => {
+    if (!old.port || old.path !== route.path) return false;
+    const kept = after.get(routeName(old));
+    return kept ? kept.redirect === route.host : isNew && old.port === route.port;
+  });
 }

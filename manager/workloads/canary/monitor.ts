@@ -115,7 +115,7 @@ export class CanaryMonitor {
     const isNewPhase = key !== this.#phase.key;
     if (isNewPhase) this.#phase = { key, since: now };
     const hasLostNode = this.#nodeIds.some((id) => !isNodeReady(tx, id));
-    const isIdle = tasks.ready === 0 && this.measurement.failedAt === undefined;
+    const isIdle = tasks.ready === 0 && !tasks.dead && this.measurement.failedAt === undefined;
     if (isNewPhase || hasLostNode || isIdle || this.#hasLostTask)
       this.measurement = new Measurement(service, canary, now);
     this.#hasLostTask = false;

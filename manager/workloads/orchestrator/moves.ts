@@ -1,6 +1,8 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { isListening } from '../../../common/workloads/tasks/listening.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskState } from '../../../proto/gen/swarm/types.ts';
+import { listenStatusOf } from '../../model/listen-wait.ts';
 import { isActive, isDraining, isInvalid } from '../../model/nodes/nodes.ts';
 import { isUpdatePaused, isUpdating } from '../../model/releases/facts.ts';
 import { isDirty } from '../../model/services/dirty.ts';
@@ -9,6 +11,7 @@ import { type Move, moveIn } from '../../model/services/slots.ts';
 import {
   budgetLeft,
   delayMs,
+  listenTimeoutMs,
   monitorMs,
   PROGRESS_DEADLINE_MS,
 } from '../../model/services/update-config.ts';
@@ -35,8 +38,8 @@ import { mustWait, type StartTimes } from './start-times.ts';
 const TARGET_TIMEOUT_MS = 30_000;
 /** The pause after a replacement has failed. */
 const RETRY_MS = 15_000;
-/** A node that has none of the service's tasks does not wake the service when its state changes. */
-const UNKNOWN_POLL_MS = 1_000;
+/** Neither a port that opens wakes the service, nor a node that has none of its tasks. */
+const POLL_MS = 1_000;
 
 export class MoveMemory {
   /** On the monotonic clock. A new leader retries at once. */
@@ -62,14 +65,23 @@ export function* advanceMoves(plan: Plan, starts: StartTimes): Steps {
 
 function advance(plan: Plan, move: Move): void {
   const { old, next } = move;
-  if (isRunning(next)) plan.desire(old, TaskState.SHUTDOWN);
-  else if (!isWanted(plan, move)) {
+  if (isRunning(next)) {
+    if (awaitsListener(plan, move)) plan.wake(plan.view.now + POLL_MS);
+    else plan.desire(old, TaskState.SHUTDOWN);
+  } else if (!isWanted(plan, move)) {
     // REMOVE keeps it out of the history that the restart policy reads.
     plan.desire(next, TaskState.REMOVE);
     plan.unplan(old);
   } else if (next.desiredState === TaskState.READY && stateOf(next) === TaskState.READY) {
     plan.desire(old, TaskState.SHUTDOWN);
   }
+}
+
+/** A replacement has no listen wait if the old task began to listen only after its creation. */
+function awaitsListener(plan: Plan, { old, next }: Move): boolean {
+  const [before, after] = [old, next].map(listenStatusOf);
+  if (!before || !after || !isListening(before) || isListening(after)) return false;
+  return !isOverdue(plan, next, listenTimeoutMs(plan.service, before.startupMs));
 }
 
 function isWanted(plan: Plan, { old, next }: Move): boolean {
@@ -195,7 +207,7 @@ function* rebalance(
     if (started === budget) return;
     const [from, to] = [plan.nodeOf(task), plan.view.node(task.plannedMove?.nodeId ?? '')];
     // A new leader marks all nodes unknown until they register or time out.
-    if (to?.status?.state === NodeState.UNKNOWN) return plan.wake(plan.view.now + UNKNOWN_POLL_MS);
+    if (to?.status?.state === NodeState.UNKNOWN) return plan.wake(plan.view.now + POLL_MS);
     if (!from || !to || !isActive(to) || isDirty(plan.service, task, from)) plan.unplan(task);
     else if (spread.effectOfMove(from, to) <= 0) {
       begin(plan, starts, task, to.id);

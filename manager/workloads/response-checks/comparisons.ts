@@ -15,7 +15,7 @@ import { openCandidate } from '../../model/releases/facts.ts';
 import { recordOf, releasesOf } from '../../model/releases/record.ts';
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { awaitsProbe, isUnproven, newResponseCheck } from '../../model/routes/response-check.ts';
-import { namesakeOf, targetOfTask } from '../../model/routes/task-targets.ts';
+import { namesakeOf, replacedHost, targetOfTask } from '../../model/routes/task-targets.ts';
 import { changesTasks, isOld } from '../../model/services/dirty.ts';
 import { siblingsOf } from '../../model/services/slots.ts';
 import { runningTasks } from '../../model/serving.ts';
@@ -55,14 +55,16 @@ export function taskComparisons(tx: ReadTx, service: Service, task: Task): Compa
     .map((route) => {
       const asServed = (one: Task | undefined) =>
         one && subjectOf(one, route, targetOfTask({ route, service }, one));
+      const former = isJudged ? replacedHost(route, spec, service.spec) : undefined;
       // A forced update may have given the old task a target that was then rejected.
-      const before = isJudged ? namesakeOf(route, routesOf(spec)) : undefined;
-      const control = old && before?.port ? subjectOf(old, route, targetOf(before)) : asServed(old);
+      const before = isJudged ? (former ?? namesakeOf(route, routesOf(spec))) : undefined;
+      const control =
+        old && before?.port ? subjectOf(old, former ?? route, targetOf(before)) : asServed(old);
       const controls = [control, asServed(proven)].filter((one) => one !== undefined);
       const subject = asServed(task);
       // Without a predecessor, no listen timeout would notice a wrong port.
       const mustListen = !task.listenWait && !old && !oldPorts.includes(route.port);
-      return { route, subject: subject && { ...subject, mustListen }, controls };
+      return { route, former, subject: subject && { ...subject, mustListen }, controls };
     });
 }
 

@@ -304,7 +304,8 @@ export class ResponseChecker implements Controller {
         : PASSED;
     // Clients may overrule the probe, but are sent to a held task only if it lacks no more than a page.
     const { answer, before } = regression;
-    const isDoubt = !before || (isHeld ? rankOf(answer) : answer.grade) === GRADES.missing;
+    const isDoubt =
+      !before || (isHeld || task.canary ? rankOf(answer) : answer.grade) === GRADES.missing;
     return { phase: isDoubt && hasTraffic ? Phase.TRIAL : Phase.FAILED, failure };
   }
 

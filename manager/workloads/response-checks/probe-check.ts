@@ -10,6 +10,8 @@ const PENDING: ProbeVerdict = { kind: 'pending', failure: '' };
 /** One route on the new version, and on the tasks that it is compared with. */
 export interface Comparison {
   readonly route: Route;
+  /** The route whose answers it must match, if that has another host. */
+  readonly former?: Route | undefined;
   /** Undefined while the task has no address. */
   readonly subject: Subject | undefined;
   readonly controls: readonly Subject[];
@@ -46,9 +48,9 @@ export class ProbeCheck {
   }
 
   async rememberControls(ask: Ask, comparisons: readonly Comparison[]): Promise<void> {
-    for (const { route, controls } of comparisons) {
+    for (const { route, former = route, controls } of comparisons) {
       const answer = controls[0] && (await ask(controls[0]));
-      if (isAnswer(answer)) this.baselines.set(probeName(route), answer);
+      if (isAnswer(answer)) this.baselines.set(probeName(former), answer);
     }
   }
 
@@ -61,7 +63,7 @@ export class ProbeCheck {
   ): Promise<ProbeVerdict> {
     this.#startedAt ??= now;
     const elapsedMs = now - this.#startedAt;
-    const during = ` for ${Math.round(elapsedMs / 1_000)}s`;
+    const during = ` for ${Math.round((now - (this.#wrongSince ?? this.#startedAt)) / 1_000)}s`;
     const results = await Promise.all(comparisons.map((one) => this.#compare(ask, one, limits)));
     const [regression] = results
       .filter((result) => typeof result === 'object')
@@ -87,7 +89,7 @@ export class ProbeCheck {
 
   async #compare(
     ask: Ask,
-    { route, subject, controls, mayLackPage }: Comparison,
+    { route, former = route, subject, controls, mayLackPage }: Comparison,
     limits: ProbeLimits,
   ): Promise<Regression | 'unreachable' | 'passed'> {
     const name = probeName(route);
@@ -95,8 +97,8 @@ export class ProbeCheck {
     const answer = await ask(subject);
     if (answer === 'unreachable') return answer;
     const control = rankOf(answer) > 0 && (await worstOf(ask, controls, answer));
-    if (control) this.baselines.set(name, control);
-    const before = this.baselines.get(name);
+    if (control) this.baselines.set(probeName(former), control);
+    const before = this.baselines.get(probeName(former));
     const regression = { name, answer, before };
     if (answer.limit === 'closed')
       return limits.closed > 0 && (before || subject.mustListen) ? regression : 'passed';

@@ -90,12 +90,9 @@ export async function probe(
   return { grade: GRADES.broken, text: 'an endless redirect' };
 }
 
-function requestOf(
-  { address, port, target, isSecure }: Subject,
-  url: URL,
-  cookies: string[],
-): ProbeRequest {
+function requestOf({ address, port, target }: Subject, url: URL, cookies: string[]): ProbeRequest {
   const { strippedPrefix, protocol } = target;
+  const isSecure = url.protocol === 'https:';
   const path = url.pathname.slice(strippedPrefix.length) || '/';
   const headers = {
     host: url.hostname,
@@ -112,7 +109,7 @@ function requestOf(
   return { address, port, protocol, path: path + url.search, headers };
 }
 
-/** The proxy itself would redirect from HTTP to HTTPS, but serves no HTTPS for a route without TLS. */
+/** The proxy itself would redirect from HTTP to HTTPS. Without TLS, one in front of it may serve that. */
 function nextUrl(
   { status, location }: ProbeResponse,
   url: URL,
@@ -124,10 +121,13 @@ function nextUrl(
   const { rewritesRedirects, strippedPrefix } = target;
   if (rewritesRedirects && location.startsWith('/') && !matchesPath(strippedPrefix, next.pathname))
     next.pathname = strippedPrefix + next.pathname;
-  const isServed = next.protocol === 'http:' || next.protocol === url.protocol;
+  const isServed =
+    next.protocol === 'http:' ||
+    next.protocol === url.protocol ||
+    next.origin === `https://${url.hostname}`;
   if (!isServed || next.hostname !== url.hostname || !matchesPath(route.path, next.pathname))
     return undefined;
-  next.protocol = url.protocol;
+  if (next.protocol === 'http:') next.protocol = url.protocol;
   return next;
 }
 

@@ -13,7 +13,7 @@ import { ResponseCheck_Phase as CheckPhase } from '../../../proto/gen/swarm/type
 import { listenStatusOf } from '../../model/listen-wait.ts';
 import type { ReleaseEvent } from '../../model/releases/advance.ts';
 import { isRejected, isUpdating, openCandidate, rolloutOf } from '../../model/releases/facts.ts';
-import { recordOf } from '../../model/releases/record.ts';
+import { recordOf, releasesOf } from '../../model/releases/record.ts';
 import { entryStatus } from '../../model/routes/entry-status.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { requestFailures } from '../../model/routes/request-failures.ts';
@@ -113,6 +113,6 @@ export function doubted(failure: string, isExposed: boolean): ReleaseEvent {
 }
 
 export function learned(service: Service, { baselines }: ProbeCheck): ReleaseEvent[] {
-  const answers = storedAnswers(service, baselines);
+  const answers = storedAnswers({ ...service, spec: releasesOf(service).accepted.spec }, baselines);
   return answers.answers.length > 0 ? [{ kind: 'learn', answers }] : [];
 }

@@ -106,8 +106,9 @@ export class Trial {
     const earliestMs = hasControl || doubt ? 2 * TRIAL_MS : this.#init.outageMs;
     if (failure) return elapsedMs < earliestMs ? { kind: 'pending' } : { kind: 'failed', failure };
     const { requests } = this.#totals.canary;
+    const isConfirmed = elapsedMs >= 2 * TRIAL_MS && requests >= MIN_REQUESTS && this.#served === 0;
     if (doubt && !this.#overrulesProbe())
-      return isComplete ? { kind: 'failed', failure: doubt } : { kind: 'pending' };
+      return isComplete || isConfirmed ? { kind: 'failed', failure: doubt } : { kind: 'pending' };
     const isDue = elapsedMs >= TRIAL_MS * (requests >= ENOUGH_REQUESTS ? 1 : 2);
     return { kind: isComplete || (isDue && !this.#isSuspect()) ? 'passed' : 'pending' };
   }

@@ -25,7 +25,7 @@ export function outcomeOf(
   if (rolledBack.length > 0) {
     const rest =
       canRollBack && Services.length > rolledBack.length
-        ? ` Its other changes stay, unless you run "swarmctl stack rollback ${Name}".`
+        ? ` Any other changes stay, unless you run "swarmctl stack rollback ${Name}".`
         : '';
     return `${failed}, and ${rolledBack.join(', ')} ${rolledBack.length > 1 ? 'were' : 'was'} rolled back. Fix the cause and deploy again.${rest}`;
   }

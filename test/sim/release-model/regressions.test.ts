@@ -1,8 +1,9 @@
-// Shrunk failures of the model test of releases.
+// Seeds and shrunk failures of the model test of releases. It needs the real event loop, so it shares no process with the other suites.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROGRESS_DEADLINE_MS } from '../../../manager/model/services/update-config.ts';
+import { seedRange, testSeeds } from '../batch/test-seeds.ts';
 import { simulate } from './simulate.ts';
 import type { Setup, Step } from './steps.ts';
 
@@ -94,3 +95,5 @@ scenario(
   { replicas: 2, order: 'start-first', failureAction: 'continue' },
   [{ kind: 'reap' }, { kind: 'update', image: 'unavailable:1' }],
 );
+
+testSeeds('releases', seedRange(1, 5));

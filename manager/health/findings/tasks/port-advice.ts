@@ -58,9 +58,10 @@ function portChange(
 ): { goal: string; flags?: string } | undefined {
   const removal = `--publish-rm ${closed}`;
   // Beside a working port, another listener is more likely an admin port, which must stay private.
-  if (open.length > 0) return { goal: `If ${closed} is not needed, unpublish it`, flags: removal };
+  if (task.endpoint?.spec?.ports.some((port) => open.includes(targetOf(port))))
+    return { goal: `If ${closed} is not needed, unpublish it`, flags: removal };
   const isSameNumber = (port: string) => Number.parseInt(port, 10) === Number.parseInt(closed, 10);
-  const found = unpublished.find(isSameNumber) ?? unpublished[0];
+  const found = unpublished.find(isSameNumber) ?? open[0] ?? unpublished[0];
   if (!found) return undefined;
   const goal = `If ${found} is the port for clients, publish it instead of ${closed}`;
   const ports = watchedPorts(task.endpoint?.spec).filter((port) => targetOf(port) === closed);

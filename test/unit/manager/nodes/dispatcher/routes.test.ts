@@ -7,6 +7,7 @@ import { ROUTE_CONFIG_ID } from '../../../../../manager/model/routes/config.ts';
 import type { RouteTable } from '../../../../../netdriver/index.ts';
 import { CanaryStatus_Phase as Phase } from '../../../../../proto/gen/swarm/canary.ts';
 import { Service } from '../../../../../proto/gen/swarm/objects.ts';
+import { Candidate_Phase as CandidatePhase } from '../../../../../proto/gen/swarm/releases.ts';
 import { HostCertificate, RouteConfig } from '../../../../../proto/gen/swarm/routes.ts';
 import { NodeSpec, ServiceSpec } from '../../../../../proto/gen/swarm/specs.ts';
 import { NodeDescription } from '../../../../../proto/gen/swarm/types.ts';
@@ -177,7 +178,10 @@ test("the table follows a canary's status, and a stopped service holds nothing",
     autoscale: { min: 0, max: 2 },
   };
   const assigned = async (phase: Phase, share: number, stopped?: object) => {
-    const changes = { spec, previousSpec: spec, canaryStatus: { id: 'c', phase, share }, stopped };
+    const canaryStatus = { id: 'c', phase, share };
+    const candidate = phase === Phase.MEASURING ? { phase: CandidatePhase.CANARY } : undefined;
+    const releases = { candidate, rollout: { canary: canaryStatus } };
+    const changes = { spec, previousSpec: spec, canaryStatus, releases, stopped };
     await world.store.update((tx) =>
       tx.update('service', Service.fromPartial({ ...tx.get('service', 'web'), ...changes })),
     );

@@ -1,6 +1,7 @@
 import { SAMPLE_PERIOD_MS } from '../../../../../common/workloads/samples/period.ts';
 import type { ProbeFailure, ProbeResponse } from '../../../../../manager/index.ts';
 import { isUpdating } from '../../../../../manager/model/releases/facts.ts';
+import { routesOf } from '../../../../../manager/model/routes/hosts.ts';
 import { reportsResponses } from '../../../../../manager/model/routes/response-check.ts';
 import { imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import {
@@ -34,6 +35,7 @@ export interface Request {
   readonly h2c: boolean;
   readonly port?: number;
   readonly taskId?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly cookie?: string | undefined;
 }
 
@@ -75,6 +77,7 @@ export class Site {
       const response = this.app({
         image: imageOf(task.spec),
         taskId: task.id,
+        headers,
         path,
         port,
         h2c: protocol === 'h2c',
@@ -163,9 +166,10 @@ export class Site {
     const now = clock.monotonic();
     const isChecked = reportsResponses(this.service);
     if (isChecked !== this.#wasChecked || !this.#backend) {
-      const host = store.view((tx) => virtualHostOf(tx, HOST))!;
+      const name = routesOf(this.service.spec).find(({ port }) => port > 0)?.host ?? HOST;
+      const host = store.view((tx) => virtualHostOf(tx, name))!;
       const { backends } = compileHost(host, { major: 2, minor: 6 });
-      this.#watch.assign({ settings: EntrySettings.create(), hosts: new Map([[HOST, host]]) });
+      this.#watch.assign({ settings: EntrySettings.create(), hosts: new Map([[name, host]]) });
       this.#watch.follow(backends);
       this.#backend = backends[0]!.name;
       this.#wasChecked = isChecked;

@@ -7,9 +7,11 @@ import { targetOfTask } from '../../../../../manager/model/routes/task-targets.t
 import { withReplicas } from '../../../../../manager/model/services/autoscale.ts';
 import { imageOf, withContainer } from '../../../../../manager/model/specs/specs.ts';
 import { AutoscalePolicy } from '../../../../../proto/gen/swarm/autoscale.ts';
+import { NodeDrain } from '../../../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_FailureAction as Action,
+  ListenStatus,
   TaskReason,
 } from '../../../../../proto/gen/swarm/types.ts';
 import { deployOf } from '../../stacks/models.ts';
@@ -294,4 +296,81 @@ test('a canary gets no share while its tasks do not speak its new protocol', asy
 
 test('good releases pass amid background errors, a scanner and an outage of the database', async () => {
   assert.deepEqual(await failedGoodReleases(10, { replicas: 1, startsFirst: true }), []);
+});
+
+test('a host that replaces another must answer as well', async (t) => {
+  const app: App = ({ headers }) => (headers?.['host'] === 'unknown.test' ? 400 : 200);
+  for (const [route, image, state] of [
+    ['unknown.test:80,tls=off', 'v1', 'ROLLBACK_COMPLETED'],
+    ['unknown.test:80,tls=off', 'v2', 'ROLLBACK_COMPLETED'],
+    ['unknown.test:80,tls=off web.test,redirect=unknown.test,tls=off', 'v1', 'ROLLBACK_COMPLETED'],
+    ['known.test:80,tls=off', 'v1', 'COMPLETED'],
+  ] as const) {
+    const site = await siteWith(t, app, app, ROLLS_BACK);
+    const [task] = site.tasks;
+    await site.plane.control.deployStack(
+      deployOf([web({ ...ROLLS_BACK, policy: '', replicas: 1, route, image })]),
+    );
+    assert.deepEqual([await site.settle(), site.tasks[0]?.id], [state, task?.id], route);
+  }
+});
+
+test('a redirect to HTTPS on a route without TLS passes only if it ends', async (t) => {
+  for (const [trustsProxy, state] of [
+    [false, 'PAUSED'],
+    [true, 'COMPLETED'],
+  ] as const) {
+    const v2: App = ({ headers }) =>
+      trustsProxy && headers?.['x-forwarded-proto'] === 'https'
+        ? 200
+        : redirect('https://web.test/');
+    assert.equal(await (await siteWith(t, ok, v2)).update(), state);
+  }
+});
+
+test('a canary that answers 400 gets no share, also with visitors', async (t) => {
+  const site = await siteWith(t, ok, () => 400, { policy: 'steps=50,interval=5s', rps: 5 });
+  const shares = new Set<number | undefined>();
+  site.plane.store.subscribe(() => shares.add(site.service.canaryStatus?.share));
+  assert.deepEqual([await site.update(), [...shares]], ['ROLLBACK_COMPLETED', [0]]);
+});
+
+test('visitors do not prolong the bad release of a sleeping service', async (t) => {
+  const site = await siteWith(t, ok, () => 400);
+  await putToSleep(site);
+  await site.submit();
+  site.rps = 2;
+  await site.plane.run(45_000);
+  assert.equal(site.running, 'v1');
+});
+
+test('a drain keeps a task that has begun to listen until its replacement does', async (t) => {
+  const site = await siteWith(t, () => 'refused', ok);
+  const { plane } = site;
+  const old = site.tasks[0]!;
+  const listening = new Set<string>();
+  for (const node of plane.nodes)
+    node.listeners = () =>
+      listening.has(node.id) ? [{ protocol: 'tcp', address: '0.0.0.0', port: 80 }] : [];
+  await plane.store.update((tx) =>
+    tx.update('node', { ...tx.get('node', old.nodeId)!, drain: NodeDrain.create() }),
+  );
+  await plane.run(0);
+  const status = {
+    ...old.status!,
+    container: {
+      ...old.status!.container!,
+      listening: ListenStatus.fromPartial({ open: ['80/tcp'] }),
+    },
+  };
+  listening.add(old.nodeId);
+  await plane.store.update((tx) => tx.update('task', { ...tx.get('task', old.id)!, status }));
+  await plane.run(30_000);
+  assert.equal(site.tasks.length, 2);
+  listening.add(site.tasks[1]!.nodeId);
+  await plane.run(5_000);
+  assert.deepEqual(
+    site.tasks.map(({ replaces }) => replaces),
+    [old.id],
+  );
 });
