@@ -1,13 +1,16 @@
 import type { Suite } from './batch/messages.ts';
 
 /** The seeds that have found a bug, by their `--faults`. `npm test` runs them. */
-export const REGRESSION_SEEDS: Readonly<Record<Exclude<Suite, 'releases'>, readonly number[]>> = {
+export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   drawn: [],
   all: [
     26364026, // a repeated move removed the record that the source's late report needed
   ],
   data: [
     1101340421, // the user did not adopt a volume whose predecessor's removal a recovery had lost
+  ],
+  releases: [
+    761711723, // a slot that a paused update never reached kept two tasks
   ],
   load: [],
 };

@@ -19,4 +19,5 @@ testSeeds('drawn', seedRange(1_001, 2));
 testSeeds('all', seedRange(1, 3));
 testSeeds('data', seedRange(1, 6));
 testSeeds('load', seedRange(1, 1));
-for (const [faults, seeds] of Object.entries(REGRESSION_SEEDS)) testSeeds(faults as Suite, seeds);
+for (const [faults, seeds] of Object.entries(REGRESSION_SEEDS))
+  if (faults !== 'releases') testSeeds(faults as Suite, seeds);

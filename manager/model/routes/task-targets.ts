@@ -176,14 +176,19 @@ export function changesRelease(
   from: ServiceSpec | undefined,
   to: ServiceSpec | undefined,
 ): boolean {
+  return changesVersion(from, to) || routesOf(to).some((route) => replacedHost(route, from, to));
+}
+
+/** Tasks and targets belong to one version of a service, and hosts to all. */
+export function changesVersion(
+  from: ServiceSpec | undefined,
+  to: ServiceSpec | undefined,
+): boolean {
   const isRetargeted = (route: Route) => {
     const before = namesakeOf(route, routesOf(from));
     return route.port && before?.port && targetKey(targetOf(before)) !== targetKey(targetOf(route));
   };
-  return (
-    changesTasks(from, to) ||
-    routesOf(to).some((route) => isRetargeted(route) || replacedHost(route, from, to))
-  );
+  return changesTasks(from, to) || routesOf(to).some(isRetargeted);
 }
 
 /** The route of `from` whose clients `route` gets under another host name, by a rename or a new redirect. */

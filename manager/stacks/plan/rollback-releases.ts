@@ -112,10 +112,10 @@ export function* targetWarnings(
     warnings.push(
       `this returns to revision ${target.number}, which the last rollback left${remedy}`,
     );
-  } else if (keepsReleases && changes.length > 0) {
-    warnings.push(
-      `this rollback changes only settings${yield* earlierRelease(tx, stack, target.number)}`,
-    );
+  } else if (keepsReleases) {
+    const remedy = yield* earlierRelease(tx, stack, target.number);
+    const effect = changes.length > 0 ? 'only settings' : 'no service';
+    if (changes.length > 0 || remedy) warnings.push(`this rollback changes ${effect}${remedy}`);
   }
   return warnings;
 }

@@ -15,6 +15,8 @@ import { isRollingBack, rolloutOf } from '../../model/releases/facts.ts';
 import { migratedRecord } from '../../model/releases/migration.ts';
 import { releasesOf, withReleases } from '../../model/releases/record.ts';
 import { withRouteClaims } from '../../model/routes/claims.ts';
+import { routesOf } from '../../model/routes/hosts.ts';
+import { replacedHost } from '../../model/routes/task-targets.ts';
 import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
 import { changesTasks, isDirty } from '../../model/services/dirty.ts';
 import { configOf } from '../../model/services/update-config.ts';
@@ -91,8 +93,15 @@ function rejection(
     ({ kind: 'reject', failure: { ...failure, obstacle } }) as const;
   // With only another target, a pause would keep no old task for clients.
   const isTarget = candidate && !changesTasks(accepted.spec, service.spec);
+  // Nor would it keep their host.
+  const isMoved =
+    !mustStopFirst(service) &&
+    routesOf(service.spec).some((route) => replacedHost(route, accepted.spec, service.spec));
   const isWanted =
-    event.mustRollBack || isTarget || configOf(service).failureAction === FailureAction.ROLLBACK;
+    event.mustRollBack ||
+    isTarget ||
+    isMoved ||
+    configOf(service).failureAction === FailureAction.ROLLBACK;
   if (!isWanted || isRollingBack(service)) return held();
   if (rollout?.kind === RolloutKind.RESTART) return held('a restart has nothing to roll back');
   if (!candidate || !accepted.spec) return held('there is no previous spec');

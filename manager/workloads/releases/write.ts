@@ -15,11 +15,16 @@ import { scopeOf } from '../../admission/policy/scope.ts';
 import { isRollback, type ServiceWrite } from '../../admission/service/admit.ts';
 import { withRouteChanges } from '../../admission/service/route-rollback.ts';
 import { isRollbackTarget, type ReleaseEvent } from '../../model/releases/advance.ts';
-import { isRejected } from '../../model/releases/facts.ts';
+import { isRejected, isRollingBack, openCandidate } from '../../model/releases/facts.ts';
 import { mapFormerSpecs, releasesOf } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { judgesResponses, newResponseCheck } from '../../model/routes/response-check.ts';
-import { changesRelease, namesakeOf, targetOfTask } from '../../model/routes/task-targets.ts';
+import {
+  changesRelease,
+  changesVersion,
+  namesakeOf,
+  targetOfTask,
+} from '../../model/routes/task-targets.ts';
 import { awake, isSleeping } from '../../model/services/autoscale.ts';
 import { changesTasks, isOld } from '../../model/services/dirty.ts';
 import { currentTask } from '../../model/serving.ts';
@@ -33,7 +38,10 @@ import { cancelledCanary, repeatedCanary, type SpecWrite, withCanary } from './c
 /** `admitted` has the new spec, and does not have its VIPs and ports yet. */
 export function withWrite(change: SpecWrite, stored: Service, admitted: Service): Service {
   const { tx, now } = change;
-  const before = advanced(tx, { ...admitted, spec: stored.spec }, now);
+  const chosen: ReleaseEvent[] = overtakesRollback(change, stored, admitted)
+    ? [{ kind: 'accept' }]
+    : [];
+  const before = advanced(tx, { ...admitted, spec: stored.spec }, now, ...chosen);
   const permitted = hasLostPrivileges(change, before)
     ? advanced(tx, before, now, { kind: 'forget' })
     : before;
@@ -48,6 +56,12 @@ export function withWrite(change: SpecWrite, stored: Service, admitted: Service)
   const endpoint = service.stableEndpoint ?? stored.stableEndpoint ?? stored.endpoint;
   // A sleeping service wakes in both versions.
   return { ...(service.stableEndpoint ? mapFormerSpecs(service, awake) : service), endpoint };
+}
+
+/** The next release must neither be compared with the one that a rollback is leaving, nor return to it. */
+function overtakesRollback({ write }: SpecWrite, stored: Service, { spec }: Service): boolean {
+  const isRestoring = isRollingBack(stored) || openCandidate(stored)?.check === Check.AWAIT;
+  return isRestoring && !isRollback(write) && changesRelease(stored.spec, spec);
 }
 
 /** A non-admin's failing write must not bring back privileges that the candidate has revoked. */
@@ -71,7 +85,7 @@ function eventsOf(change: SpecWrite, stored: Service, spec: ServiceSpec): Releas
       ? [{ kind: 'begin', isRollback: isManual }]
       : [];
   const isSame = stableEndpoint
-    ? !changesTasks(stored.spec, spec) && !(isRetry && isRejected(stored))
+    ? !changesVersion(stored.spec, spec) && !(isRetry && isRejected(stored))
     : !changesRelease(stored.spec, spec) || (!candidate && keepsTasks(tx, stored, service));
 
   const isReturn = isManual && !isRollbackTarget(candidate);

@@ -103,6 +103,8 @@ export class Trial {
     this.#comparison.closeStrata(elapsedMs, isComplete);
     const hasControl = this.#recentOf('stable').requests > 0;
     const failure = hasControl ? this.#failure(isComplete) : this.#failureWithoutControl();
+    if (isComplete && this.#failsAlone())
+      return { kind: 'failed', failure: describe(this.#totals) };
     const earliestMs = hasControl || doubt ? 2 * TRIAL_MS : this.#init.outageMs;
     if (failure) return elapsedMs < earliestMs ? { kind: 'pending' } : { kind: 'failed', failure };
     const { requests } = this.#totals.canary;
@@ -134,6 +136,13 @@ export class Trial {
       this.#comparison.hasMoreErrors(isComplete) ||
       (missesMost(this.#totals) && this.#comparison.hasMoreMisses(isComplete));
     return isSignificant && isWorse(recent) ? describe(this.#totals) : undefined;
+  }
+
+  /** On a quiet site, too few requests of both versions coincide for the test. */
+  #failsAlone(): boolean {
+    const { stable, canary } = this.#totals;
+    const hasEnough = Math.min(stable.requests, canary.errors) >= MIN_REQUESTS;
+    return hasEnough && stable.errors === 0 && this.#served === 0;
   }
 
   /** Only its start and its duration tell a bad release from an outage. */

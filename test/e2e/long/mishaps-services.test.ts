@@ -48,7 +48,8 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: 'the server dies, and its container stays up',
     given: ON_WORKER,
-    apply: (web) => web.onContainer(WORKER, 'exec', 'killall httpd'),
+    // A child that serves a request may exit before it is killed.
+    apply: (web) => web.onContainer(WORKER, 'exec', "sh -c 'killall httpd || true'"),
     outage: 'lasting',
     why: { cause: /80/, advice: /service update --force/ },
   },

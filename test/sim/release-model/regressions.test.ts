@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROGRESS_DEADLINE_MS } from '../../../manager/model/services/update-config.ts';
 import { seedRange, testSeeds } from '../batch/test-seeds.ts';
+import { REGRESSION_SEEDS } from '../regression-seeds.ts';
 import { simulate } from './simulate.ts';
 import type { Setup, Step } from './steps.ts';
 
@@ -96,4 +97,16 @@ scenario(
   [{ kind: 'reap' }, { kind: 'update', image: 'unavailable:1' }],
 );
 
-testSeeds('releases', seedRange(1, 5));
+scenario('a target that changes in mid-canary is checked', { canary: 'manual' }, [
+  { kind: 'deploy', image: 'good:1', delayMs: 700 },
+  { kind: 'deploy', protocol: 'https', delayMs: 0 },
+  { kind: 'promote' },
+]);
+
+scenario('the release that a rollback is leaving excuses no other', { replicas: 3 }, [
+  { kind: 'deploy', image: 'error:1', skipsCheck: true },
+  { kind: 'rollback', delayMs: 200 },
+  { kind: 'deploy', image: 'error:2' },
+]);
+
+testSeeds('releases', [...seedRange(1, 5), ...REGRESSION_SEEDS.releases]);

@@ -56,7 +56,10 @@ test('commands that errors and hints name parse', async () => {
   for (const line of new Set(named)) {
     if (NOT_A_HINT.test(line)) continue;
     const found = await lineProblems(
-      line.replace(/\$\{[^}]*\}?/g, 'VALUE').replace(/ ….*/, ''),
+      line
+        .replace(/\$\{revision\}/, '1')
+        .replace(/\$\{[^}]*\}?/g, 'VALUE')
+        .replace(/ ….*/, ''),
       'mention',
     );
     problems.push(...found.map((problem) => `${line}: ${problem}`));

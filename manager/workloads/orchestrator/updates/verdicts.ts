@@ -9,6 +9,7 @@ import {
   Rollout_State as RolloutState,
 } from '../../../../proto/gen/swarm/releases.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { isInvalid } from '../../../model/nodes/nodes.ts';
 import {
   hasReplacedAll,
   isRejected,
@@ -92,16 +93,27 @@ export function* withdrawUnproven(plan: Plan, starts: StartTimes): Steps {
   for (const key of plan.slots.keys()) {
     yield;
     const runnable = plan.runnable(key);
-    const task = runnable.at(-1);
-    if (!task || task.replaces || !isWithdrawn(task)) continue;
+    const task = runnable.findLast(isWithdrawn) ?? surplusIn(plan, runnable);
+    if (!task || task.replaces) continue;
     // A task of the fallback may match the rejected spec too, and would be replaced without end.
-    if (plan.fallback && versionIndex(task) === versionIndex(plan.fallback)) continue;
+    if (
+      runnable.length === 1 &&
+      plan.fallback &&
+      versionIndex(task) === versionIndex(plan.fallback)
+    )
+      continue;
     // An unplaced task stays beside its predecessor, since its error explains the pause.
     if (runnable.length > 1 ? isUnplaced(task) : !view.isCanarySide && !plan.fallback) continue;
     if (runnable.length === 1)
       starts.set(plan.create(placementOf(plan, task), TaskState.READY).id, view.now);
     plan.desire(task, TaskState.SHUTDOWN);
   }
+}
+
+/** The successor from an earlier update, in a slot that the rejected one never reached. */
+function surplusIn(plan: Plan, [old, next]: readonly Task[]): Task | undefined {
+  const stays = old && isRunning(old) && !isInvalid(plan.nodeOf(old));
+  return stays && next && isDirty(plan.service, next, plan.nodeOf(next)) ? next : undefined;
 }
 
 export function complete(plan: Plan, slots: readonly Progress[]): void {

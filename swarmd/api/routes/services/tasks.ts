@@ -7,6 +7,7 @@ import {
   taskName,
 } from '../../../../manager/index.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import type { RouteGroup } from '../../components.ts';
 import {
   rejectionToApi,
@@ -46,8 +47,10 @@ export const taskRoutes: RouteGroup = (app, components) => {
     const manager = requireManager(node);
     const tasks = await manager.read((tx) => candidates(tx, filters));
     const convert = tasks.length > MEMOIZED_TASKS_MAX ? taskListConverter() : listed;
+    const shown = (task: Task) =>
+      filters.boolean('_up-to-date') ? manager.readLocal((tx) => asProgress(tx, task)) : task;
     return sendList(reply, components, tasks, (task) =>
-      matches(manager, filters, task) ? convert(task) : undefined,
+      matches(manager, filters, task) ? convert(shown(task)) : undefined,
     );
   });
 
@@ -100,9 +103,15 @@ function matches(manager: ManagerApi, filters: Filters, task: Task): boolean {
 }
 
 function isUpToDate(tx: ReadTx, task: Task): boolean {
-  // The Docker CLI would count a canary's tasks or those on probation, and report success before the verdict.
+  // The Docker CLI would count a canary's tasks, and report success before the verdict.
   if (task.canary) return false;
   const service = tx.get('service', task.serviceId);
-  if (!service || isOnProbation(service, task)) return false;
-  return !isDirty(service, task, tx.get('node', task.nodeId));
+  return service !== undefined && !isDirty(service, task, tx.get('node', task.nodeId));
+}
+
+/** Likewise for a task on probation. It is not left out: a global service without tasks counts as converged. */
+function asProgress(tx: ReadTx, task: Task): Task {
+  const service = tx.get('service', task.serviceId);
+  if (!service || !task.status || !isOnProbation(service, task)) return task;
+  return { ...task, status: { ...task.status, state: TaskState.STARTING } };
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { TimeSlices } from '../../../../common/async/time-slices.ts';
 import { claimsOf, isWaiting } from '../../../../manager/model/routes/handovers.ts';
-import { containerOf, imageOf } from '../../../../manager/model/specs/specs.ts';
+import { containerOf, imageOf, withContainer } from '../../../../manager/model/specs/specs.ts';
 import { isRunnable } from '../../../../manager/model/tasks/tasks.ts';
 import { stackMembers } from '../../../../manager/stacks/members.ts';
 import type { StackService } from '../../../../proto/gen/swarm/stacks.ts';
@@ -223,4 +223,11 @@ test('a service with a held release starts as the accepted one, and refuses a re
   const [member] = await bench.members();
   assert.deepEqual([member?.State, bench.images.at(-1)], ['ready', 'v1']);
   assert.match(`${member?.RestartRefusal}`, /rejected release.*stack deploy/);
+});
+
+test('a rollback that changes nothing names the earlier release', async (t) => {
+  const bench = await start(t, [web('v1')], [web('v2')], [web('v3')]);
+  await bench.update('web', (spec) => withContainer(spec, { image: 'v2' }));
+  await bench.plane.run(20_000);
+  assert.match(await bench.preview(), /^2 \| .*changes no service.*rollback app 1"$/);
 });

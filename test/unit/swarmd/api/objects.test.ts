@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Task } from '../../../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { ResponseCheck, TaskState, TaskStatus } from '../../../../proto/gen/swarm/types.ts';
 import { addPredefined } from '../../manager/control-fixture.ts';
 import { type ApiBench, apiBench, NODE_ID } from './bench.ts';
 
@@ -367,4 +367,18 @@ test('configs: their data is shown', async () => {
     [400, 'rpc error: code = InvalidArgument desc = only updates to Labels are allowed'],
   );
   assert.equal((await call('DELETE', '/configs/c1')).status, 204);
+});
+
+test("services: Docker's progress sees a task that is being checked as starting", async () => {
+  const bench = await apiBench();
+  const responseCheck = ResponseCheck.create();
+  await addTask(bench, await createWeb(bench), {
+    responseCheck,
+    status: TaskStatus.create({ state: TaskState.RUNNING }),
+  });
+  const { json } = await bench.call(
+    'GET',
+    `/tasks?filters=${encodeURIComponent('{"_up-to-date":{"true":true}}')}`,
+  );
+  assert.equal(json[0]?.Status.State, 'starting');
 });

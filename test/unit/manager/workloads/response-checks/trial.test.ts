@@ -67,3 +67,17 @@ for (const hasOldTask of [true, false]) {
     assert.equal(verdict({ 200: 5, 400: 15 }, { 200: 5, 400: 15 }), 'passed');
   });
 }
+
+test('a quiet site fails a task that serves none of the requests that the old one serves', () => {
+  const [ok, bad, none] = [{ 200: 1 }, { 500: 1 }, {}].map((one) =>
+    sumOf(countsOf(one as Statuses).take().tasks),
+  );
+  const trial = new Trial(new Baseline(), { outageMs: 120_000, timeoutMs: 30_000, doubt: '' });
+  for (let period = 1; period <= 14; period++)
+    trial.add(
+      'n1',
+      period % 2 ? { stable: none!, canary: bad! } : { stable: ok!, canary: none! },
+      2_000 * period,
+    );
+  assert.equal(trial.judge(30_000).kind, 'failed');
+});

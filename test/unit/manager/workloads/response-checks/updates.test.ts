@@ -306,10 +306,10 @@ test('a host that replaces another must answer as well', async (t) => {
     ['unknown.test:80,tls=off web.test,redirect=unknown.test,tls=off', 'v1', 'ROLLBACK_COMPLETED'],
     ['known.test:80,tls=off', 'v1', 'COMPLETED'],
   ] as const) {
-    const site = await siteWith(t, app, app, ROLLS_BACK);
+    const site = await siteWith(t, app, app);
     const [task] = site.tasks;
     await site.plane.control.deployStack(
-      deployOf([web({ ...ROLLS_BACK, policy: '', replicas: 1, route, image })]),
+      deployOf([web({ policy: '', replicas: 1, route, image })]),
     );
     assert.deepEqual([await site.settle(), site.tasks[0]?.id], [state, task?.id], route);
   }
