@@ -361,6 +361,17 @@ async function pauseUpdate(node: RecordingClient, cluster: RecordingClient): Pro
   await node.must('GET /tasks');
   await node.must('GET /findings?object=uploads&type=service');
   await node.must('DELETE /services/{uploads}');
+  // The paused service serves in all its slots, so it has no finding about a task.
+  const { ContainerSpec, Placement } = workload.uploadsService(['false']).TaskTemplate;
+  const TaskTemplate = { ContainerSpec: { ...ContainerSpec, Mounts: [] }, Placement };
+  await node.must('POST /services/create', { Name: 'crashing', TaskTemplate });
+  await waitFor(
+    node.api,
+    '/findings?object=crashing&type=service',
+    /"kind":"(task-failed|crash-loop)"/,
+  );
+  await node.must('GET /findings?object=crashing&type=service');
+  await node.must('DELETE /services/{crashing}');
 }
 
 async function readSwarmObjects(node: RecordingClient): Promise<void> {
