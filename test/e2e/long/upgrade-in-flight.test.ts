@@ -131,6 +131,10 @@ describe('from 0.4.0', { skip: noLab ?? noHistory(RELEASE_0_4_0.commit) }, () =>
     }
     await deployStack('v1');
     await deployStack('v2', '-d');
+    // 0.4.0 also checks, and stops, the first restart after the pause.
+    await converges(async () =>
+      assert.match(await swarmctl('service ps replaced'), /Failed[\s\S]*Failed/),
+    );
     await assertInFlight();
   });
   after(() => lab?.down());
