@@ -11,6 +11,7 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   ],
   releases: [
     761711723, // a slot that a paused update never reached kept two tasks
+    1997811238, // 400 passed where no answer of the accepted release was known
   ],
   load: [],
 };

@@ -103,7 +103,9 @@ export class ProbeCheck {
     if (answer.limit === 'closed')
       return limits.closed > 0 && (before || subject.mustListen) ? regression : 'passed';
     // Many applications have no page at their root, but few answer it with an error.
-    const isExcused = answer.grade < GRADES.broken && (!before || mayLackPage);
+    // A new route beside known ones may also be an endpoint that refuses a plain request.
+    const isPlausible = rankOf(answer) <= GRADES.missing || this.baselines.size > 0;
+    const isExcused = answer.grade < GRADES.broken && (mayLackPage || (!before && isPlausible));
     const isWorse = !isExcused && (!before || !excuses(before, answer));
     if (isWorse && answer.grade > GRADES.fine) return regression;
     if (isWorse || rankOf(answer) > GRADES.missing) this.warning = describe(regression);
