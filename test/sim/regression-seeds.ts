@@ -12,6 +12,8 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
   releases: [
     761711723, // a slot that a paused update never reached kept two tasks
     1997811238, // 400 passed where no answer of the accepted release was known
+    1997811520, // a retry waited for tasks that had no deadline to listen
+    1997811686, // a stored 503 of a migration excused a later release
   ],
   load: [],
 };

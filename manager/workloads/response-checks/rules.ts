@@ -30,7 +30,7 @@ import { promotedCanary } from '../../model/services/canary.ts';
 import { isOfThisUpdate, isOld } from '../../model/services/dirty.ts';
 import { PROGRESS_DEADLINE_MS } from '../../model/services/update-config.ts';
 import { runningTasks, servingOf } from '../../model/serving.ts';
-import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
+import { hasEnded, isRunnable, isRunning } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { lacksAnswers, provenTask, storedAnswers } from './comparisons.ts';
 import type { ProbeCheck, ProbeVerdict } from './probe-check.ts';
@@ -78,7 +78,10 @@ export function inPlaceSubject(tx: ReadTx, service: Service, now: number): Task 
       (task) => isLate || !listenStatusOf(task) || openedPorts(listenStatusOf(task)).length > 0,
     );
   }
-  const isChecked = tx.find('task', { serviceId: service.id }).some(awaitsVerdict);
+  // A task that waits for its port without a deadline may never be asked.
+  const isDue = (task: Task) =>
+    awaitsVerdict(task) && (task.listenWait?.timeoutMs !== 0 || isRunning(task));
+  const isChecked = tx.find('task', { serviceId: service.id }).some(isDue);
   return isChecked ? undefined : tasks.find((task) => !isUnproven(task));
 }
 
@@ -113,6 +116,8 @@ export function doubted(failure: string, isExposed: boolean): ReleaseEvent {
 }
 
 export function learned(service: Service, { baselines }: ProbeCheck): ReleaseEvent[] {
-  const answers = storedAnswers({ ...service, spec: releasesOf(service).accepted.spec }, baselines);
+  // The answer of a task that is still starting must not excuse later releases.
+  const settled = new Map([...baselines].filter(([, { limit }]) => !limit));
+  const answers = storedAnswers({ ...service, spec: releasesOf(service).accepted.spec }, settled);
   return answers.answers.length > 0 ? [{ kind: 'learn', answers }] : [];
 }
