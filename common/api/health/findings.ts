@@ -1,6 +1,8 @@
 /** The response of `GET /findings`: what is wrong in a swarm, since when, and what to do. */
+
 import { capitalize } from '../../base/text.ts';
 import type { ServiceReleases } from '../workloads/releases.ts';
+import type { Advice } from './remedies.ts';
 
 /** Stable: programs match on these. docs/reference/findings.md describes each. */
 export type FindingKind =
@@ -177,7 +179,7 @@ export interface TaskEvidence {
   readonly containerId?: string;
 }
 
-export interface Finding {
+export interface Finding extends Advice {
   readonly kind: FindingKind;
   readonly severity: Severity;
   readonly object: ObjectRef;
@@ -193,8 +195,6 @@ export interface Finding {
   readonly summary: string;
   /** One line each. */
   readonly details: readonly string[];
-  /** '' if there is nothing to do. */
-  readonly advice: string;
   readonly task?: TaskEvidence | undefined;
   /** The last lines of `task`, if requested. */
   readonly logs?: readonly string[];

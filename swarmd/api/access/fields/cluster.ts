@@ -119,6 +119,11 @@ export const CLUSTER_FIELDS = {
       summary: message,
       details: message,
       advice: message,
+      remedies: {
+        $: 'action setting cost placeholder',
+        command: message,
+        deploy: { $: 'stack flags', edits: { $: 'path port', value: message } },
+      },
       task: { $: 'id name node sidecar exitCode containerId', error: message },
       logs: unless('logs', omit),
       logsError: unless('logs', omit),
