@@ -219,3 +219,5 @@ export { explainPlacement } from './workloads/scheduler/explain.ts';
 export { runsOnPlatform } from './workloads/scheduler/filters/platform.ts';
 export { updateDetail } from './workloads/services/operations.ts';
 export { pauseWarnings, releaseWarnings } from './workloads/services/release-warnings.ts';
+export { checkSite } from './health/findings/routes/site-report.ts';
+export { probedServices } from './health/findings/routes/site-findings.ts';

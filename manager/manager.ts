@@ -405,6 +405,7 @@ export class Manager implements ManagerApi {
   #controlHere(request?: RequestId): ControlApi {
     return leaderControl({
       request,
+      sendProbe: this.#components.sendProbe,
       samples: this.#leadership.role?.samples,
       loadBarrier: this.#leadership.role?.dispatcher.loadBarrier,
       ...this.#controlContext(),

@@ -37,7 +37,7 @@ import { onDataPath } from './overlay/plan.ts';
 import { atStage } from './overlay/tunnels.ts';
 import type { EntryProxy, WakeSignals } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
-import { openRequests, requestsFinished } from './sandbox/drain.ts';
+import { hasPeers, openRequests, requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type { NetDriverApi } from './types.ts';
@@ -408,12 +408,22 @@ export class NetDriver implements NetDriverApi {
   }
 
   openRequests(containerId: string, kind: 'routed' | 'all'): number {
+    const { kernel } = this.#components;
+    return this.#readSockets(containerId, (sandbox) => openRequests(kernel, sandbox, kind)) ?? 0;
+  }
+
+  hasPeers(containerId: string): boolean {
+    const { kernel } = this.#components;
+    return this.#readSockets(containerId, (sandbox) => hasPeers(kernel, sandbox)) ?? false;
+  }
+
+  #readSockets<T>(containerId: string, read: (sandbox: Sandbox) => T): T | undefined {
     const sandbox = this.#sandboxes.get(containerId);
-    if (!sandbox || sandbox.config.mode === 'host') return 0;
+    if (!sandbox || sandbox.config.mode === 'host') return undefined;
     try {
-      return openRequests(this.#components.kernel, sandbox, kind);
+      return read(sandbox);
     } catch {
-      return 0; // The container has exited, and its namespace is gone.
+      return undefined; // The container has exited, and its namespace is gone.
     }
   }
 

@@ -136,6 +136,8 @@ export interface NetDriverApi {
    * ports that await a response. 0 if that is unknown, as on the host's network.
    */
   openRequests(containerId: string, kind: 'routed' | 'all'): number;
+  /** Whether another container has a connection to one of its ports, even an idle one. */
+  hasPeers(containerId: string): boolean;
 
   createLocalNetwork(spec: LocalNetworkSpec): Promise<LocalNetwork>;
   /** Throws SWM_PERMISSION_DENIED for a predefined one and while endpoints are active. */

@@ -75,6 +75,7 @@ export const ROUTE_LIMITS = {
   workingPaths: { subject: 'paths of a route that an entry node remembers as working', max: 128 },
   responseTimeout: { subject: '`--update-response-timeout`', max: 3_600, unit: 'seconds' },
   probedRoutes: { subject: 'routes of a service that an update requests', max: 8 },
+  siteRoutes: { subject: 'routes that a site check or `why` requests', max: 100 },
   probeRedirects: { subject: 'redirects that such a request follows', max: 10 },
   probeTimeout: { subject: 'wait for the response to such a request', max: 10, unit: 'seconds' },
   probes: { subject: 'such requests in progress on the leader', max: 32 },

@@ -11,9 +11,11 @@ import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { consecutiveFailures, keepsFailing } from './health/failures.ts';
 import { isInvalid } from './nodes/nodes.ts';
+import { isSleeping } from './services/autoscale.ts';
 import { latestIteration } from './services/jobs.ts';
 import { slotKey } from './services/slots.ts';
-import { isGlobal, isJob } from './specs/modes.ts';
+import { servingOf } from './serving.ts';
+import { isGlobal, isJob, replicasOf } from './specs/modes.ts';
 import { nameOf } from './specs/specs.ts';
 import { declaredServices } from './specs/stack-content.ts';
 import { isOwnFailure, reasonOf } from './tasks/reason.ts';
@@ -28,6 +30,8 @@ import {
   stateSince,
 } from './tasks/tasks.ts';
 import { DEPENDENCY_WAIT_MS, NODE_REPORT_MS, UNPLACED_DEPENDENCY_WAIT_MS } from './thresholds.ts';
+
+const DEPENDENCIES_SHOWN = 3;
 
 export interface Dependency {
   readonly service: Service;
@@ -121,4 +125,25 @@ function isFailing(slot: readonly Task[], current: Task): boolean {
   const failures = consecutiveFailures(slot, current);
   const rebootAt = failures.findLastIndex((task) => reasonOf(task) === TaskReason.HOST_REBOOTED);
   return keepsFailing(failures.slice(rebootAt + 1));
+}
+
+/** The other services of its stack that do not answer, a clause each. Files seldom declare every dependency. */
+export function failingDependencies(tx: ReadTx, service: Service): string[] {
+  const stack = stackOf('service', service);
+  const others = stack ? tx.find('service', { stack }).filter(({ id }) => id !== service.id) : [];
+  return others
+    .flatMap((one) => {
+      if (isTurnedOff(one))
+        return `${nameOf(one.spec)}, which it may depend on, is ${one.stopped ? 'stopped' : 'scaled to 0'}`;
+      return servingOf(tx, one).serves === false
+        ? `${nameOf(one.spec)}, which it may depend on, is not serving`
+        : [];
+    })
+    .slice(0, DEPENDENCIES_SHOWN);
+}
+
+/** A person has stopped it, or scaled it to 0. */
+export function isTurnedOff(service: Service): boolean {
+  if (isJob(service) || isSleeping(service)) return false;
+  return service.stopped ? !service.stopped.isOnDemand : replicasOf(service.spec) === 0;
 }

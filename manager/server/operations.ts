@@ -33,6 +33,8 @@ import * as stackLimits from '../stacks/limits/operations.ts';
 import { createOneOff, renewOneOff } from '../stacks/one-off/operations.ts';
 import * as stacks from '../stacks/operations.ts';
 import { planServiceWrite } from '../stacks/plan/single-service.ts';
+import type { SiteComponents } from '../stacks/site/ask.ts';
+import { probeSite } from '../stacks/site/operations.ts';
 import type { Store } from '../store/types.ts';
 import { promoteService } from '../workloads/canary/operations.ts';
 import * as cron from '../workloads/cron/operations.ts';
@@ -49,6 +51,7 @@ export type OperationContext = ControlContext &
   SignerComponents &
   BackupContext &
   SamplesContext &
+  SiteComponents &
   routes.LoadBarrierContext;
 
 type Response<M extends OperationName> = ReturnType<ControlService[M]['responseDeserialize']>;
@@ -100,6 +103,7 @@ const OPERATIONS = {
   startVerify: { handler: backups.startVerify, guard: guards.since(3) },
   cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },
   updateRouteConfig: { handler: routes.updateRouteConfig, guard: guards.since(3) },
+  probeSite: { handler: probeSite, guard: guards.since(5) },
   awaitRoutes: { handler: routes.awaitRoutes, guard: guards.since(4) },
   renewCertificate: { handler: certificates.renewCertificate, guard: guards.since(3) },
   internalRoot: { handler: certificates.internalRoot, guard: guards.since(3) },

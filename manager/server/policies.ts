@@ -85,6 +85,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   internalRoot: { check: () => {} },
   // Every role reads every service.
   awaitRoutes: { check: () => {} },
+  probeSite: { check: () => {} },
   serviceMetrics: { check: () => {} },
   deployStack: { ...inStack('deploy', 'deploy'), scan: authorizeDeploy },
   rollbackStack: { ...inStack('operate', 'roll back'), scan: authorizeRollback, pin: pinRevision },

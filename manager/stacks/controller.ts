@@ -3,11 +3,12 @@ import { isSwarmError } from '../../common/base/errors.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import {
   StackRevision_State as RevisionState,
-  type Stack,
+  Stack,
   StackFailure,
   Stack_State as State,
 } from '../../proto/gen/swarm/stacks.ts';
 import { type Attempt, type Controller, type Key, keysFor } from '../controller/controller.ts';
+import { isSameMessage } from '../model/same-message.ts';
 import { nameOf } from '../model/specs/specs.ts';
 import { findStack, isUnderWay } from '../model/specs/stack-content.ts';
 import { isRelevantNodeChange } from '../model/tasks/relevance.ts';
@@ -85,7 +86,8 @@ export class StackReconciler implements Controller {
       return this.#tidy(name, stack);
     }
     const known = this.#active.get(name);
-    const active: Active = known?.stack === stack ? known : { stack, since: clock.monotonic() };
+    const active: Active =
+      known && isSameRequest(known.stack, stack) ? known : { stack, since: clock.monotonic() };
     this.#active.set(name, active);
     if (stack.state === State.REMOVING) {
       const timeoutAt = active.since + (stack.spec?.timeoutSeconds ?? 0) * 1_000;
@@ -124,7 +126,16 @@ export class StackReconciler implements Controller {
       // 503: the leadership ended, and the next leader tries again.
       if (!isSwarmError(error) || error.httpStatus === 503) throw error;
       const failure = StackFailure.fromPartial({ message: `not rolled back: ${error.message}` });
-      await this.#components.store.update((tx) => endRollout(tx, stack.id, failure));
+      await this.#components.store.update((tx) => endRollout(tx, stack.id, { failure }));
     }
   }
+}
+
+/** Any write but that of the site check's progress ends or supersedes a rollout. */
+function isSameRequest(known: Stack, stack: Stack): boolean {
+  const request = (one: Stack): Stack => ({ ...one, meta: undefined, siteDoubt: undefined });
+  return (
+    known === stack ||
+    (stack.siteDoubt !== undefined && isSameMessage(Stack, request(known), request(stack)))
+  );
 }

@@ -11,6 +11,7 @@ import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
 import {
   StackEntry_Action as Action,
+  type SiteAnswer,
   Stack,
   StackContent,
   type StackEntry,
@@ -49,16 +50,21 @@ import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
 import { appendRevision, deploysOnDemand, splitContent } from './revisions.ts';
 import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
+import type { SiteComponents } from './site/ask.ts';
+import { toStored, withImprovements } from './site/baseline.ts';
 import { ensureNetwork, releaseRoutes, writeFile, writeStep } from './writes.ts';
 
 export type StackContext = Pick<
   ControlContext,
   'store' | 'clock' | 'random' | 'yieldTurn' | 'request' | 'authorize' | 'authorizeScan' | 'origin'
->;
+> &
+  SiteComponents;
 
 export interface RevisionRequest {
   readonly spec: StackSpec;
   readonly plan: StackPlan;
+  /** What the routes answered when the deploy was requested. */
+  readonly before?: readonly SiteAnswer[];
   readonly rollbackOf?: number;
   /** What a rollback does not restore. */
   readonly message?: string;
@@ -100,7 +106,7 @@ export async function commitRevision(
   request: RevisionRequest,
 ): Promise<number> {
   const { store, random } = context;
-  const { spec, plan, rollbackOf = 0, failures = [] } = request;
+  const { spec, plan, rollbackOf = 0, failures = [], before = [] } = request;
   const name = nameOf(spec);
   const id = newId(random);
   const parts = await new TimeSlices(context, 'stacks: store').run(
@@ -128,7 +134,7 @@ export async function commitRevision(
   ];
   await store.batch(writes, (tx, write) => write(tx));
   const number = await writeOnce(context, (tx) => {
-    const history = findStack(tx, name)?.revisions ?? [];
+    const history = withImprovements(findStack(tx, name)?.revisions ?? [], before);
     const next = (history.at(-1)?.number ?? 0) + 1;
     const revision = StackRevision.fromPartial({
       id,
@@ -137,6 +143,7 @@ export async function commitRevision(
       rollbackOf,
       message: request.message ?? '',
       parts: parts.length,
+      ...(before.length > 0 && { answersBefore: toStored(before) }),
       ...(!rollbackOf && plan.content.entries.some(deploysOnDemand) && { isOnDemand: true }),
     });
     const state = rollbackOf ? State.ROLLING_BACK : State.DEPLOYING;
@@ -164,7 +171,12 @@ export function putStack(
   const caller =
     fields.spec.caller && supportsLevel(tx, OWNERS_FEATURE_LEVEL) ? fields.spec.caller : undefined;
   const spec = { ...fields.spec, caller };
-  const after = { ...(before ?? Stack.fromPartial({ id: newId(random) })), ...fields, spec };
+  const after = {
+    ...(before ?? Stack.fromPartial({ id: newId(random) })),
+    ...fields,
+    spec,
+    siteDoubt: undefined,
+  };
   admitFeatures(tx, 'stack', { before, after });
   if (!before) checkLimit(LIMITS.stacks, 'Stacks', tx.count('stack') + 1);
   tx[before ? 'update' : 'create']('stack', after);

@@ -15,6 +15,7 @@ import type {
 import type { RequestCaller } from '../../proto/gen/swarm/origin.ts';
 import {
   StackEntry_Action as Action,
+  type SiteAnswer,
   type Stack,
   type StackContent,
   type StackFailure,
@@ -49,6 +50,8 @@ import { authorizePlan } from './policy/requests.ts';
 import { orphansOf, rollbackTarget, stackState } from './revisions.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from './rollout/tracker.ts';
 import { stackCertificateWarnings } from './routes.ts';
+import { regressionOf, withImprovements } from './site/baseline.ts';
+import { answersBeforeDeploy } from './site/operations.ts';
 import { checkedModel } from './validate.ts';
 
 const EXCEPTIONS_STORED = 5;
@@ -59,11 +62,13 @@ const NO_REVISION = 'none';
  * Validates and plans a deploy, and stores it as a revision for the leader's loop to roll out. Throws
  * SWM_CONFLICT while a different one is under way, and whatever the write of one of its objects would.
  */
-export function deployStack(
+export async function deployStack(
   context: StackContext,
   sent: DeployStackRequest,
 ): Promise<StackPlanResponse> {
   const { name, options, skipsResponseCheck } = sent;
+  // Outside the stack lock, since a route may hang.
+  const before = options?.dryRun ? [] : await answersBeforeDeploy(context, name);
   return planOnce(context, name, async (stack) => {
     const slices = new TimeSlices(context, 'stacks: plan');
     const request = { ...sent, model: await slices.run(checkedModel(sent)) };
@@ -82,18 +87,22 @@ export function deployStack(
     };
     const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
     if (stack && isUnderWay(stack)) {
-      if (sent.force || options?.dryRun) return submit(context, stack, { spec, plan }, options);
+      if (sent.force || options?.dryRun)
+        return submit(context, stack, { spec, plan, before }, options);
       if (!isCovered || stack.state !== State.DEPLOYING) throw busy(stack);
       // The services that the rollout has written must be written again.
       if (skipsResponseCheck && !stack.spec?.skipsResponseCheck)
-        return submit(context, stack, { spec, plan }, options);
+        return submit(context, stack, { spec, plan, before }, options);
       const warning = `the same deploy is already under way as revision ${revisionOf(stack)}`;
       return { ...unchanged(stack), warnings: [warning] };
     }
     if (!stack || !isCovered || !isEmpty(plan))
-      return submit(context, stack, { spec, plan }, options);
+      return submit(context, stack, { spec, plan, before }, options);
     const isFine =
-      stack.state === State.DEPLOYED && (await slices.run(isHealthy(planning, plan.content)));
+      stack.state === State.DEPLOYED &&
+      !before.some((answer) => regressionOf(planning.tx, answer)) &&
+      (await slices.run(isHealthy(planning, plan.content)));
+    await storeImprovements(context, stack, before);
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
     const { data, warnings } = await slices.run(planData(planning, planning.tx));
     const acme = await slices.run(stackCertificateWarnings(planning.tx, name));
@@ -238,6 +247,16 @@ async function submit(
     data,
     warnings: [...warnings, ...rehearsed],
   };
+}
+
+async function storeImprovements(
+  { store }: StackContext,
+  stack: Stack,
+  answers: readonly SiteAnswer[],
+): Promise<void> {
+  const revisions = withImprovements(stack.revisions, answers);
+  if (revisions !== stack.revisions)
+    await store.update((tx) => tx.update('stack', { ...stack, revisions }));
 }
 
 /** A rollout without writes, so that an unchanged deploy of a broken stack does not end as a success. */

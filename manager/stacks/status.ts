@@ -19,6 +19,7 @@ import { hasEnded, isRunnable } from '../model/tasks/tasks.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { isAcceptedSince } from '../workloads/releases/revisions.ts';
+import { rankOf } from '../workloads/response-checks/probe.ts';
 import { outgoingWriters } from './data/writers.ts';
 import { assess, isLingering, type Progress } from './progress.ts';
 import { keyOf, serviceKey, stackState } from './revisions.ts';
@@ -76,6 +77,7 @@ export function* stackStatus(
     Revision: stack?.revisions.at(-1)?.number ?? 0,
     ...(stack?.meta?.updatedAt ? { UpdatedAt: stack.meta.updatedAt.toISOString() } : {}),
     ...(failures ? { Message: failures } : {}),
+    ...(stack && siteStatus(stack)),
     Services: statuses,
   };
   const changesAt = [...rows.values()].reduce(
@@ -83,6 +85,23 @@ export function* stackStatus(
     Infinity,
   );
   return { object, changesAt };
+}
+
+function siteStatus({
+  siteDoubt,
+  revisions,
+  failures,
+}: Stack): Pick<StackObject, 'Pending' | 'Advice' | 'Answers'> {
+  const Advice = failures[0]?.advice;
+  const Answers = revisions
+    .at(-1)
+    ?.answers?.answers.filter((answer) => rankOf(answer) > 0)
+    .map(({ route, text }) => ({ Name: route, Answer: text }));
+  return {
+    ...(siteDoubt && { Pending: siteDoubt }),
+    ...(Advice && { Advice }),
+    ...(Answers?.length && { Answers }),
+  };
 }
 
 export function describeFailure({ name, message }: StackFailure): string {

@@ -27,7 +27,7 @@ import {
 } from './sockets/listeners.ts';
 import { nextHop } from './sockets/next-hop.ts';
 import { portOwner } from './sockets/port-owner.ts';
-import { busyConnections } from './sockets/sock-diag.ts';
+import { tcpConnections } from './sockets/sock-diag.ts';
 import { openSocket, reservePort } from './sockets/sockets.ts';
 import { findInterface, interfaceName } from './syscalls.ts';
 import { readSysctl, writeSysctl } from './sysctls.ts';
@@ -230,9 +230,9 @@ export class LinuxKernel implements Kernel {
     return this.#namespaces.inside(netns, () => connectedPeers(address, ports));
   }
 
-  busyConnections(netns: Netns): Connection[] {
+  tcpConnections(netns: Netns, which: 'busy' | 'all'): Connection[] {
     if (!this.#namespaces.exists(netns)) return [];
-    return this.#namespaces.inside(netns, busyConnections);
+    return this.#namespaces.inside(netns, () => tcpConnections(which));
   }
 
   nft(netns: Netns, script: RuleText): Promise<void> {

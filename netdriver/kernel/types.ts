@@ -343,8 +343,8 @@ export interface Kernel {
   receivedPackets(netns: Netns, devices: readonly string[]): number;
   /** The IPv4 peers of the open TCP connections to these local ports; none if the namespace is gone. */
   connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[];
-  /** The TCP connections that await data from this side. */
-  busyConnections(netns: Netns): Connection[];
+  /** The established TCP connections. A busy one awaits data from this side. */
+  tcpConnections(netns: Netns, which: 'busy' | 'all'): Connection[];
 
   /** Runs one atomic nft script. */
   nft(netns: Netns, script: RuleText): Promise<void>;

@@ -25,6 +25,7 @@ export class OnDemandProxy implements EntryProxy {
   readonly #directory: ProxyDirectory;
   readonly #started = new Listeners();
   readonly #held = new Listeners();
+  readonly #failing = new Listeners();
   readonly #stored: StoredTable;
   /** The last write of `#stored`. */
   #storing = Promise.resolve();
@@ -112,6 +113,10 @@ export class OnDemandProxy implements EntryProxy {
     return this.#supervisor?.failingRoutes() ?? [];
   }
 
+  onFailingRoutes(listener: () => void): () => void {
+    return this.#failing.add(listener);
+  }
+
   listeners(): EntryListeners | undefined {
     return this.#supervisor?.listeners();
   }
@@ -181,7 +186,10 @@ export class OnDemandProxy implements EntryProxy {
   async #attach(): Promise<Supervisor> {
     const { Supervisor } = await import('./supervisor.ts');
     this.#directory.mount();
-    const supervisor = new Supervisor(this.#components, this.#directory, () => this.#held.emit());
+    const supervisor = new Supervisor(this.#components, this.#directory, {
+      onHeld: () => this.#held.emit(),
+      onFailingRoutes: () => this.#failing.emit(),
+    });
     await supervisor.start();
     return supervisor;
   }

@@ -44,6 +44,7 @@ import { WorkerPool } from './worker-pool.ts';
 /** Workers are not children of the daemon, so it polls for their exit. */
 const POLL_MS = 250;
 const COLLECT_MS = 2_000;
+const COLLECT_IN_DEPLOY_MS = 500;
 const RETRY_MS = 1_000;
 const SAMPLE_TIMEOUT_MS = 2_000;
 const DRAIN_TIMEOUT_MS = 5_000;
@@ -91,7 +92,11 @@ export class Supervisor {
   #firstLoadAt: number | undefined;
   #unsubscribe = (): void => {};
 
-  constructor(components: SupervisorComponents, directory: ProxyDirectory, onHeld: () => void) {
+  constructor(
+    components: SupervisorComponents,
+    directory: ProxyDirectory,
+    { onHeld, onFailingRoutes }: Record<'onHeld' | 'onFailingRoutes', () => void>,
+  ) {
     const { clock, logger, routedTasks } = components;
     const shared = {
       ...components,
@@ -123,7 +128,11 @@ export class Supervisor {
       { clock, logger, onHeld: noteHeld },
       `${directory.config}/${FILES.held}`,
     );
-    this.#responses = new ResponseWatch({ ...shared, onReadmitted: (ids) => this.#refresh(ids) });
+    this.#responses = new ResponseWatch({
+      ...shared,
+      onFailingRoutes,
+      onReadmitted: (ids) => this.#refresh(ids),
+    });
     this.#loader = new Loader({
       ...shared,
       pool: this.#pool,
@@ -319,7 +328,8 @@ export class Supervisor {
   async #collect(): Promise<void> {
     this.#log.trim();
     await Promise.all([this.#judging.run(), this.#pool.collect()]);
-    this.#collecting.fireIn(untilNextTick(this.#components.clock, COLLECT_MS));
+    const periodMs = this.#responses.isDeploying ? COLLECT_IN_DEPLOY_MS : COLLECT_MS;
+    this.#collecting.fireIn(untilNextTick(this.#components.clock, periodMs));
   }
 
   async #stopLoops(): Promise<void> {

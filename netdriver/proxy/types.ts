@@ -114,6 +114,8 @@ export interface EntryProxy {
   refusedRoutes(): readonly RefusedRoute[];
   /** The routes whose requests have been failing. */
   failingRoutes(): readonly FailingRoute[];
+  /** Calls `listener` when they have changed. */
+  onFailingRoutes(listener: () => void): () => void;
   /** The listener settings that HAProxy has loaded. */
   listeners(): EntryListeners | undefined;
   /** Undefined without routes. */

@@ -88,7 +88,7 @@ export async function requestsFinished(
 
 /** See `NetDriverApi.openRequests`. */
 export function openRequests(
-  kernel: Pick<Kernel, 'busyConnections' | 'connectedPeers' | 'listeners'>,
+  kernel: Pick<Kernel, 'tcpConnections' | 'connectedPeers' | 'listeners'>,
   sandbox: Served,
   kind: 'routed' | 'all',
 ): number {
@@ -102,12 +102,24 @@ export function openRequests(
   const served =
     kind === 'routed' ? routed : kernel.listeners(sandbox.netns).map(({ port }) => port);
   const busy = kernel
-    .busyConnections(sandbox.netns)
+    .tcpConnections(sandbox.netns, 'busy')
     .filter(({ port, peer }) => served.includes(port) && !isLoopback(peer))
     .filter(({ port, peer }) =>
       isProxy(sandbox, peer) ? !onlyRouted.includes(port) : kind === 'all',
     );
   return proxyConnections(kernel, sandbox, onlyRouted) + busy.length;
+}
+
+/** See `NetDriverApi.hasPeers`. */
+export function hasPeers(
+  kernel: Pick<Kernel, 'tcpConnections' | 'listeners'>,
+  sandbox: Served,
+): boolean {
+  const peers = kernel
+    .tcpConnections(sandbox.netns, 'all')
+    .filter(({ peer }) => !isLoopback(peer) && !isProxy(sandbox, peer));
+  const ports = new Set(peers.map(({ port }) => port));
+  return ports.size > 0 && kernel.listeners(sandbox.netns).some(({ port }) => ports.has(port));
 }
 
 function routedPortsOf({ ingress }: Served): number[] {

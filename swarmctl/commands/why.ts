@@ -39,7 +39,7 @@ async function why(
     throw new CliError(`unsupported format "${format}": this command supports only "json"`);
   }
   if (object === '') throw new CliError('the name is empty: omit it to check the whole swarm');
-  const diagnosis = await context.api.get<Diagnosis>('/findings', { object, type, tail });
+  const diagnosis = await context.api.get<Diagnosis>('/findings', { object, type, tail, probe: 1 });
   if (diagnosis.findings.some(isFailure)) context.exit.code = 1;
   print(
     context,

@@ -1,4 +1,5 @@
 import type { ApiRoute } from '../../common/api/routes.ts';
+import type { StackObject } from '../../common/api/stacks/stack.ts';
 import { groupBy } from '../../common/base/group-by.ts';
 import { truncatedList } from '../../common/base/text.ts';
 import { CliError } from '../base/cli-error.ts';
@@ -26,6 +27,8 @@ interface RouteWait extends Scope {
   /** Whether the command fails unless the route serves. Other routes only cause warnings. */
   isRequired(route: ApiRoute): boolean;
   isScaledToZero(route: ApiRoute): boolean;
+  /** The errors that the site check got. */
+  readonly answers?: NonNullable<StackObject['Answers']>;
 }
 
 /** Prints the URLs, and throws if a required route does not serve. */
@@ -129,7 +132,9 @@ function isIdle(route: ApiRoute, wait: RouteWait): boolean {
 function routeLine(route: ApiRoute, wait: RouteWait): string {
   const target = route.Port > 0 ? `${route.ServiceName}:${route.Port}` : 'redirect';
   const state = route.State !== 'serving' && isIdle(route, wait) ? 'no replicas' : route.State;
-  return escapeLine(`  ${route.URL} -> ${target}${state === 'serving' ? '' : ` (${state})`}`);
+  const answer = wait.answers?.find(({ Name }) => Name === route.Name)?.Answer;
+  const note = state === 'serving' ? answer && `answers ${answer}` : state;
+  return escapeLine(`  ${route.URL} -> ${target}${note ? ` (${note})` : ''}`);
 }
 
 /** One line per cause: a failed entry node affects every route. */

@@ -41,6 +41,7 @@ import { volumePromotionRoutes } from './routes/data/volume-promotions.ts';
 import { volumeRoutes } from './routes/data/volumes.ts';
 import { alertRoutes } from './routes/health/alerts.ts';
 import { findingRoutes } from './routes/health/findings.ts';
+import { siteCheckRoutes } from './routes/health/site.ts';
 import { buildRoutes } from './routes/images/build.ts';
 import { distributionRoutes } from './routes/images/distribution.ts';
 import { imageRoutes } from './routes/images/images.ts';
@@ -88,6 +89,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   stackUploadRoutes,
   taskRoutes,
   findingRoutes,
+  siteCheckRoutes,
   alertRoutes,
   backupTargetRoutes,
   backupRoutes,

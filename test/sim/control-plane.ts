@@ -50,6 +50,7 @@ export class ControlPlane {
   samples!: SampleFeed;
   /** What tasks answer the leader. */
   sendProbe: SendProbe = async () => ({ status: 200 });
+  readonly #sendProbe: SendProbe = (request, signal) => this.sendProbe(request, signal);
   #parts: Startable[] = [];
   #violation: unknown;
 
@@ -63,6 +64,7 @@ export class ControlPlane {
       clusterId: 'cluster',
       members: { members: () => [], confirmRemoval: async () => undefined },
       external: noExternalCa,
+      sendProbe: this.#sendProbe,
     });
     this.store.subscribe(({ changes }) => {
       for (const change of changes) if (change.kind === 'task') this.#check(change);
@@ -168,6 +170,7 @@ export class ControlPlane {
       clock: this.clock,
       random: this.random,
       logger: silentLogger,
+      sendProbe: this.#sendProbe,
     };
     const membership = { members: () => [], onMembers: () => () => undefined };
     this.dispatcher = new Dispatcher({ ...world, membership }, { nodeId: 'manager' });
@@ -183,7 +186,6 @@ export class ControlPlane {
       runnerOf(ResponseChecker, {
         ...world,
         samples: this.samples,
-        sendProbe: (request, signal) => this.sendProbe(request, signal),
       }),
       runnerOf(Autoscaler, { ...world, samples: this.samples }),
       runnerOf(TaskReaper, world),
@@ -192,10 +194,7 @@ export class ControlPlane {
       new Scheduler(world),
       runnerOf(Drainer, world),
       runnerOf(StackReconciler, world),
-      runnerOf(RouteHandovers, {
-        ...world,
-        sendProbe: (request, signal) => this.sendProbe(request, signal),
-      }),
+      runnerOf(RouteHandovers, world),
       runnerOf(CronScheduler, world),
       runnerOf(OneOffReaper, world),
       runnerOf(AutoRebalancer, { ...world, control: this.control }),

@@ -4,6 +4,7 @@ import type { AgentComponents } from '../../worker/agent/components.ts';
 export const idleNetdriver: AgentComponents['netdriver'] = {
   listeners: () => undefined,
   openRequests: () => 0,
+  hasPeers: () => false,
   setBackup: () => undefined,
   enableService: async () => undefined,
   disableService: async () => undefined,
@@ -16,5 +17,6 @@ export const idleNetdriver: AgentComponents['netdriver'] = {
     error: () => undefined,
     refusedRoutes: () => [],
     failingRoutes: () => [],
+    onFailingRoutes: () => () => {},
   },
 };

@@ -226,6 +226,7 @@ export class Agent implements AgentApi {
       condition: () => this.#condition.current(),
       urgentNews: this.#routes.loads,
       beside: [
+        (_, ending) => this.#condition.expedite(ending),
         (line, ending) => this.#logs.run(line, ending),
         (line, ending) => this.#sampler.run(line, this.#sessions.sessionId, ending),
         (line, ending) => {

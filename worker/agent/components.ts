@@ -16,7 +16,7 @@ export interface AgentComponents {
     NetDriverApi,
     | 'enableService'
     | 'listeners'
-    | 'openRequests'
+    | 'openRequests' | 'hasPeers'
     | 'setBackup'
     | 'disableService'
     | 'setStackNames'
@@ -24,7 +24,10 @@ export interface AgentComponents {
     | 'readGrantsFrom'
     | 'setDataPathPort'
   > & {
-    readonly proxy: Pick<EntryProxy, 'setRoutes' | 'error' | 'refusedRoutes' | 'failingRoutes'>;
+    readonly proxy: Pick<
+      EntryProxy,
+      'setRoutes' | 'error' | 'refusedRoutes' | 'failingRoutes' | 'onFailingRoutes'
+    >;
   };
   readonly sampleSources?: SampleSources;
   /** Absent for an agent without a data plane. */

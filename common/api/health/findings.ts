@@ -115,6 +115,7 @@ export type FindingKind =
   | 'no-route'
   | 'redirect-loop'
   | 'route-errors'
+| 'route-probe-failed'
   | 'route-not-loaded'
   | 'route-not-ready'
   // Ownership.

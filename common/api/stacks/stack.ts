@@ -1,5 +1,7 @@
 // Stacks in the Engine API: the resolved model that a client sends, and what the managers make of it.
+
 import type { ContainerSpec, Driver, ServiceSpec } from '../docker/service-spec.ts';
+import type { SiteRoute } from '../health/site.ts';
 
 type StringMap = Readonly<Record<string, string>>;
 
@@ -222,6 +224,12 @@ export interface StackObject {
   readonly UpdatedAt?: string;
   /** Why the deploy failed or was rolled back. */
   readonly Message?: string;
+  /** Why the site check of a deploy has not passed yet. Since 0.5.0, like the next two. */
+  readonly Pending?: string;
+  /** What to do about a site check that failed. */
+  readonly Advice?: string;
+  /** The routes that answered with an error when the current revision succeeded. */
+  readonly Answers?: readonly Pick<SiteRoute, 'Name' | 'Answer'>[];
   readonly Services: readonly StackServiceStatus[];
 }
 

@@ -1,3 +1,4 @@
+import type { SiteAnswer } from '../../../proto/gen/swarm/stacks.ts';
 import type { MemberStatus } from '../../consensus/types.ts';
 import type { StorageFault } from '../../model/health/storage-fault.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -19,4 +20,6 @@ export interface Context {
   /** Each node with its load, by node ID. Without them, findings lack the scheduler's explanations. */
   readonly nodes: ReadonlyMap<string, NodeInfo>;
   readonly raft: RaftView;
+  /** What routes answer the leader now, if it was asked. */
+  readonly answers?: readonly SiteAnswer[] | undefined;
 }

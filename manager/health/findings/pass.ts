@@ -8,6 +8,7 @@ import type { Context, RaftView } from './context.ts';
 export interface DiagnoseComponents extends Pacing {
   readonly view: <T>(read: (tx: ReadTx) => T) => T;
   readonly raft: RaftView;
+readonly answers?: Context['answers'];
 }
 
 /** One walk over the store. It computes the load of each node at most once. */
@@ -24,8 +25,8 @@ export class Pass {
 
   async step<T>(read: (context: Context) => T): Promise<T> {
     if (this.#slices.isUsedUp) await this.#slices.next();
-    const { view, clock, raft } = this.#components;
-    return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft }));
+    const { view, clock, raft, answers } = this.#components;
+    return view((tx) => read({ tx, now: clock.now(), nodes: this.#nodes, raft, answers }));
   }
 
   steps<T>(read: (tx: ReadTx, now: number) => Steps<T>): Promise<T> {

@@ -138,7 +138,8 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'no-route': spec,
   'redirect-loop': spec,
   'route-errors': { ...application, ...alert('route-errors', 120) },
-  'route-not-loaded': spec,
+  'route-probe-failed': application,
+'route-not-loaded': spec,
   'route-not-ready': { ...application, isTransient: true },
 
   'owner-undecided': spec,

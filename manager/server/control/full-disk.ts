@@ -8,7 +8,12 @@ import type { ReadTx, Store } from '../../store/types.ts';
 import { type ControlApi, controlVia } from '../operations.ts';
 import type { OperationName, Request } from '../policies.ts';
 
-const READS: readonly OperationName[] = ['planService', 'serviceMetrics', 'awaitRoutes'];
+const READS: readonly OperationName[] = [
+  'planService',
+  'serviceMetrics',
+  'awaitRoutes',
+  'probeSite',
+];
 
 /** These free space, stop a writer, move work away or withdraw access. */
 const REMOVALS: readonly OperationName[] = [

@@ -20,6 +20,7 @@ import type { StackContext } from '../new-revision.ts';
 import { RolloutPolicy } from '../policy/rollout-policy.ts';
 import { keyOf } from '../revisions.ts';
 import { retainsRoutes } from '../routes.ts';
+import { revisionAnswers } from '../site/baseline.ts';
 import { describeFailure } from '../status.ts';
 import {
   ensureNetwork,
@@ -29,6 +30,8 @@ import {
   writeStep,
 } from '../writes.ts';
 import { pruneServices, removeUnused } from './cleanup.ts';
+import type { RolloutEnd } from './site-step.ts';
+import { SiteStep } from './site-step.ts';
 import { RolloutTracker } from './tracker.ts';
 
 /** A write that validation refused, as opposed to one that Raft did not commit. */
@@ -41,15 +44,16 @@ class RefusedWrite extends Error {
   }
 }
 
-/** Applies a stack's current revision: networks, services in dependency order, and then pruning. */
+/** Applies a stack's current revision: networks, services in dependency order, pruning, and the site check. */
 export class Rollout {
-  /** As it was when the rollout began. Any write to it ends or supersedes the rollout. */
+  /** As it was when the rollout began. */
   readonly stack: Stack;
   readonly tracker: RolloutTracker;
   readonly #context: StackContext & RolloutContext;
   readonly #content: StackContent;
   #isPrepared = false;
   #pruningSince: number | undefined;
+  #site: SiteStep | undefined;
 
   constructor(context: StackContext, stack: Stack) {
     const revision = stack.revisions.at(-1);
@@ -71,16 +75,17 @@ export class Rollout {
 
   /** Does what is due. Resolves with the monotonic time at which to call it again without a commit. */
   async advance(): Promise<number> {
+    if (this.#site) return this.#checkSite(this.#site);
     const { store } = this.#context;
     try {
       if (this.#pruningSince === undefined) await this.#writeDue();
     } catch (error) {
       if (!(error instanceof RefusedWrite)) throw error;
-      return this.#end(error.failure);
+      return this.#end({ failure: error.failure });
     }
     if (this.#pruningSince === undefined) {
       const { failure, isReady, wakeAt } = this.tracker;
-      if (failure) return this.#end(failure);
+      if (failure) return this.#end({ failure });
       if (!isReady) return wakeAt;
     }
     const { stack: name, clock, isRollback } = this.#context;
@@ -95,7 +100,21 @@ export class Rollout {
     const mustWait = store.view((tx) => networks.some((network) => isBeingVacated(tx, network)));
     if (mustWait && clock.monotonic() < timeoutAt) return timeoutAt;
     await removeUnused(store, networks);
-    return this.#end(undefined);
+    this.#site = new SiteStep(this.#context, this.stack);
+    return this.#checkSite(this.#site);
+  }
+
+  async #checkSite(site: SiteStep): Promise<number> {
+    const { store, clock } = this.#context;
+    const next = await site.advance();
+    if (!('inMs' in next)) return this.#end(next);
+    const { doubt: siteDoubt } = next;
+    if (siteDoubt)
+      await store.update((tx) => {
+        const stack = tx.get('stack', this.stack.id);
+        if (stack && stack.siteDoubt !== siteDoubt) tx.update('stack', { ...stack, siteDoubt });
+      });
+    return clock.monotonic() + next.inMs;
   }
 
   async #writeDue(): Promise<void> {
@@ -133,14 +152,15 @@ export class Rollout {
     }
   }
 
-  async #end(failure: StackFailure | undefined): Promise<number> {
-    await this.#context.store.update((tx) => endRollout(tx, this.stack.id, failure));
+  async #end(end: RolloutEnd): Promise<number> {
+    await this.#context.store.update((tx) => endRollout(tx, this.stack.id, end));
     return Infinity;
   }
 }
 
 /** Records the outcome. A failed deploy that is to be rolled back stays `ROLLING_BACK` on its failed revision. */
-export function endRollout(tx: WriteTx, id: string, failure: StackFailure | undefined): void {
+export function endRollout(tx: WriteTx, id: string, end: RolloutEnd): void {
+  const { failure, isInherited, answers = [] } = end;
   const stack = tx.get('stack', id);
   const revision = stack?.revisions.at(-1);
   if (!stack || !revision) return;
@@ -148,13 +168,19 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
   const verifiesOnly = stack.spec?.verifiesOnly ?? false;
   let state = isRollback ? State.ROLLED_BACK : State.DEPLOYED;
   const message = revision.state === RevisionState.FAILED ? '' : revision.message;
-  let ended = { ...revision, state: RevisionState.DEPLOYED, message };
+  let ended: StackRevision = {
+    ...revision,
+    state: RevisionState.DEPLOYED,
+    message,
+    answers: revisionAnswers(tx, stack, answers),
+    answersBefore: undefined,
+  };
   if (failure) {
     // A revision that was healthy once remains a rollback target.
     const isNew = !verifiesOnly && revision.state === RevisionState.DEPLOYING;
     const rollsBack =
       stack.spec?.rollsBackOnFailure || (!isRollback && isOfCanary(tx, failure, revision));
-    state = isNew && rollsBack ? State.ROLLING_BACK : State.FAILED;
+    state = isNew && rollsBack && !isInherited ? State.ROLLING_BACK : State.FAILED;
     ended = isNew
       ? { ...revision, state: RevisionState.FAILED, message: describeFailure(failure) }
       : revision;
@@ -163,6 +189,7 @@ export function endRollout(tx: WriteTx, id: string, failure: StackFailure | unde
     ...stack,
     state,
     revisions: stack.revisions.with(-1, ended),
+    siteDoubt: undefined,
     failures: failure ? [...stack.failures, failure] : stack.failures,
     hadServices: tx.find('service', { stack: nameOf(stack.spec) }).length > 0,
   });

@@ -119,11 +119,15 @@ function probeNames(service: Service): string[] {
   return probedRoutes(service).slice(0, ROUTE_LIMITS.probedRoutes.max).map(probeName);
 }
 
-function probedRoutes({ spec }: Service): Route[] {
+export function probedRoutes({ spec }: Service): Route[] {
   return routesOf(spec).filter(({ port }) => port > 0);
 }
 
-function subjectOf(task: Task, route: Route, target: RouteTarget | undefined): Subject | undefined {
+export function subjectOf(
+  task: Task,
+  route: Route,
+  target: RouteTarget | undefined,
+): Subject | undefined {
   const ingress = task.networks.find(({ network }) => network && isIngress(network));
   const address = ingress?.addresses.find((cidr) => !cidr.includes(':'))?.split('/')[0];
   const port = dialPortsOf(task.endpoint).find((one) => one.targetPort === target?.port)?.dialPort;

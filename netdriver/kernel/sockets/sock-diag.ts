@@ -40,13 +40,13 @@ export function tcpListeners(): Listener[] | undefined {
 }
 
 /**
- * The TCP connections of the current namespace on which this side owes data: its peer sent last, or what it
+ * The TCP connections of the current namespace. On a busy one this side owes data: its peer sent last, or what it
  * sent is still queued. An idle keep-alive connection is neither. Empty if the kernel lacks sock_diag.
  */
-export function busyConnections(): Connection[] {
+export function tcpConnections(which: 'busy' | 'all'): Connection[] {
   try {
     return dump(TCP_ESTABLISHED, INET_DIAG_INFO)
-      .filter(isBusy)
+      .filter((body) => which === 'all' || isBusy(body))
       .map((body) => ({ port: decode(body).port, peer: peerOf(body) }));
   } catch {
     return [];

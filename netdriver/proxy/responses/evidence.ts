@@ -1,5 +1,6 @@
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import { NO_RESPONSE, type Outcome } from '../config/index.ts';
+import { Streak } from './streak.ts';
 
 const SLICE_MS = 5_000;
 const WINDOW_MS = 60_000;
@@ -30,6 +31,7 @@ export interface Period extends Readonly<Omit<Slice, 'flows'>> {
 
 /** The last minute of one route's responses on this node, in bounded memory. */
 export class Evidence {
+  streak = new Streak();
   readonly #path: string;
   #slices: Slice[] = [];
   /** The requests that were served, least recent first, each with its last such flow. */
@@ -55,6 +57,8 @@ export class Evidence {
     const flow = slice.flows.get(key) ?? this.#open(slice, key);
     if (!flow) return;
     slice.lastAt = now;
+    if (kind === 'served') this.streak.succeed();
+    else this.streak.fail(kind !== 'bad-request' && this.#working.has(flow.request), now);
     if (kind !== 'served') {
       if (flow.failed++ === 0) flow.response = copyOf(response);
     } else if (flow.served++ === 0) this.#noteWorking(flow);
@@ -77,6 +81,7 @@ export class Evidence {
   }
 
   clear(): void {
+    this.streak = new Streak();
     this.#slices = [];
   }
 

@@ -2,6 +2,7 @@ import { groupBy } from '../../../common/base/group-by.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import type { FailingRoute } from '../../../proto/gen/swarm/routes.ts';
 import { Evidence, type Period } from './evidence.ts';
+import type { Streak } from './streak.ts';
 
 /**
  * `begins` and `ends` are fractions of the flows: each change is a Raft write, so they are far apart.
@@ -16,6 +17,8 @@ const RECOVERY_MS = 10_000;
 /** It ends after this time even without requests. */
 const EXPIRY_MS = 120_000;
 const RELAPSE_MS = 5 * 60_000;
+/** During a deploy, whose site check waits for the report. A rollback ends before its tasks have recovered. */
+const IN_DEPLOY = { lastingMs: 1_000, successes: 3, afterMs: 60_000 };
 
 type State = Pick<FailingRoute, 'isDown' | 'response' | 'taskIds'>;
 
@@ -27,21 +30,39 @@ export class RouteCondition {
   #downAt = 0;
   #easedAt = Number.NEGATIVE_INFINITY;
   #recoveryMs = RECOVERY_MS;
+  #deployingAt = Number.NEGATIVE_INFINITY;
+  /** The state rests on a streak alone. */
+  #isEarly = false;
 
   constructor(path: string) {
     this.evidence = new Evidence(path);
   }
 
   /** `taskIds` are the tasks that get requests now. */
-  evaluate(taskIds: ReadonlySet<string>, now: number): void {
+  evaluate(taskIds: ReadonlySet<string>, now: number, isDeploying = false): void {
+    if (isDeploying) this.#deployingAt = now;
+    if (this.state && this.#hasRecovered(this.state, now, isDeploying)) this.#end();
     const periods = this.evidence.periods(taskIds, now);
     if (!this.state?.taskIds.some((id) => taskIds.has(id))) this.state = undefined;
     if (!this.state?.isDown) {
       const certain = periods.filter(({ isDoubtful }) => !isDoubtful);
-      if (exceeds(certain, DOWN, now)) this.#begin(certain, true, now);
+      this.#isEarly = isDeploying && isOutage(this.evidence.streak, now) && rateOf(certain) > 0;
+      if (this.#isEarly || exceeds(certain, DOWN, now)) this.#begin(certain, true, now);
       else if (!this.state && exceeds(periods, DEGRADED, now)) this.#begin(periods, false, now);
     }
     if (this.state) this.#ease(this.state, periods, now);
+  }
+
+  #hasRecovered({ isDown }: State, now: number, isDeploying: boolean): boolean {
+    const { regressions, successes, failedAt } = this.evidence.streak;
+    if (isDeploying && now - failedAt >= RECENT_MS) return true;
+    if (!isDown || now - this.#deployingAt > IN_DEPLOY.afterMs) return false;
+    return this.#isEarly ? regressions === 0 : successes >= IN_DEPLOY.successes;
+  }
+
+  #end(): void {
+    this.state = undefined;
+    this.evidence.clear();
   }
 
   #begin(periods: readonly Period[], isDown: boolean, now: number): void {
@@ -70,14 +91,18 @@ export class RouteCondition {
     const hasEnded = (at: number, afterMs: number) =>
       now - at >= (lastAt > at ? afterMs : EXPIRY_MS);
     if (hasEnded(this.#failedAt, this.#recoveryMs)) {
-      this.state = undefined;
-      this.evidence.clear();
+      this.#end();
       this.#easedAt = now;
     } else if (state.isDown && hasEnded(this.#downAt, this.#recoveryMs + RECENT_MS)) {
       this.state = { ...state, isDown: false };
       this.#easedAt = now;
     }
   }
+}
+
+function isOutage({ regressions, beganAt, failedAt }: Streak, now: number): boolean {
+  const isCurrent = now - failedAt < RECENT_MS;
+  return isCurrent && regressions >= DOWN.failures && failedAt - beganAt >= IN_DEPLOY.lastingMs;
 }
 
 /** Whether so many flows have failed for long enough, and still do. */

@@ -12,6 +12,7 @@ interface Components {
   readonly tasks: Pick<KnownTasks, 'of' | 'readmitted'>;
   /** The tasks of these services that get requests have changed. */
   readonly onReadmitted: (serviceIds: ReadonlySet<string>) => void;
+  readonly onFailingRoutes: () => void;
 }
 
 interface Watched {
@@ -34,6 +35,8 @@ export class ResponseWatch {
   /** By service ID. */
   readonly #counts = new Map<string, TaskCounts>();
   #checked: ReadonlySet<string> = new Set();
+  /** The services whose stack is being deployed. */
+  #deploying: ReadonlySet<string> = new Set();
 
   constructor(components: Components) {
     this.#components = components;
@@ -43,8 +46,15 @@ export class ResponseWatch {
     return this.#checked.size > 0;
   }
 
+  get isDeploying(): boolean {
+    return this.#deploying.size > 0;
+  }
+
   assign({ hosts }: RouteTable): void {
     const routes = [...hosts.values()].flatMap((host) => host.routes);
+    this.#deploying = new Set(
+      routes.flatMap(({ isDeploying, serviceId }) => (isDeploying ? serviceId : [])),
+    );
     this.#checked = new Set(
       routes.flatMap(({ isChecked, serviceId }) => (isChecked ? serviceId : [])),
     );
@@ -95,7 +105,9 @@ export class ResponseWatch {
     for (const watched of this.#active) {
       const { backend, condition, taskIds } = watched;
       taskIds.clear();
-      condition.evaluate(this.#readyTasks(backend.source.serviceId), now);
+      const [{ serviceId }, before] = [backend.source, condition.state];
+      condition.evaluate(this.#readyTasks(serviceId), now, this.#deploying.has(serviceId));
+      if (condition.state !== before) this.#components.onFailingRoutes();
       if (isIdle(condition)) this.#active.delete(watched);
       yield;
     }

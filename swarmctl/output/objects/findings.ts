@@ -11,12 +11,11 @@ import { escapeLine } from '../text-output.ts';
 import { wrapped } from '../wrap.ts';
 
 export function diagnosisLines(
-  { object, status, serving, verdict, checks = [], releases = {}, findings, omitted }: Diagnosis,
+  diagnosis: Diagnosis,
   now: number,
 ): string[] {
-  // A daemon before 0.4.0 gives no verdict.
-  const isHealthy = verdict ? verdict === 'healthy' : findings.length === 0 && serving !== false;
-  const state = isHealthy ? ' is healthy' : verdict === 'unknown' ? ' is in an unknown state' : '';
+  const { object, status, serving, verdict, checks = [], releases = {}, findings, omitted } = diagnosis;
+const state = isHealthy(diagnosis) ? ' is healthy' : verdict === 'unknown' ? ' is in an unknown state' : '';
   const note = state || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
   const lines = [escapeLine(`${title(object)}${state}: ${status}${note}`)];
   lines.push(...checks.flatMap(checkLines));
@@ -31,6 +30,11 @@ export function diagnosisLines(
   if (omitted > 0)
     lines.push('', `${omitted} more findings: ask about a service or node to see them.`);
   return lines;
+}
+
+/** A daemon before 0.4.0 gives no verdict. */
+export function isHealthy({ verdict, findings, serving }: Diagnosis): boolean {
+return verdict ? verdict === 'healthy' : findings.length === 0 && serving !== false;
 }
 
 function checkLines({ name, state, summary }: Check): string[] {

@@ -20,17 +20,22 @@ import { CANARY_POLL_MS } from '../../service/progress/canary-watch.ts';
 import { warnOfCutRequests } from '../../service/progress/cut-requests.ts';
 import { checkServing } from '../../service/progress/serving.ts';
 import { untilLoaded, waitForRoutes } from '../../service/route-wait.ts';
+import { requireSite } from '../../service/site.ts';
 import { revisionsOf, stackFilter, stackPath } from '../api.ts';
 import { awaitRollback, examine, type Failure, failureLines } from '../failure-report.ts';
 import { progressLines } from '../progress-lines.ts';
 import { StackCanaries } from './canaries.ts';
 import { outcomeOf, type Rollbacks } from './outcome.ts';
+import { reportVerdict } from './verdict.ts';
 
 /** The flags that `stack deploy` and `stack rollback` share. */
 export interface ApplyFlags {
   readonly detach?: boolean;
   readonly dryRun?: boolean;
   readonly quiet?: boolean;
+  /** The deploy of `stack run`, which may be about to repair the site. */
+  readonly isOnDemand?: boolean;
+  readonly skipResponseCheck?: boolean;
   /** Seconds. */
   readonly timeout?: number;
 }
@@ -102,6 +107,9 @@ export async function followRevision(
   flags: ApplyFlags,
 ): Promise<void> {
   const say = (text: string) => (flags.quiet ? undefined : print(context, text));
+  // The managers check the site only at the end of a deploy.
+  const confirm = (done: string) =>
+    requireSite(context, { stack: name }, { done, isRepair: true, quiet: flags.quiet });
   const stack = await waitUntilDeployed(context, name, revision, flags).catch(
     async (error: unknown) => {
       // A rollback must be in effect too when the command ends.
@@ -111,11 +119,14 @@ export async function followRevision(
   );
   if (stack && isUnderWay(stack)) {
     await untilLoaded(context, [`stack=${name}`]);
+    if (!flags.skipResponseCheck) await confirm(`revision ${revision} awaits a promotion`);
     return say(`Revision ${revision} of stack ${name} continues after the promotion.`);
   }
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
   for (const id of faulty) await checkServing(context, id);
+  if (stack?.State === 'rolled-back') await confirm(`stack ${name} is rolled back`);
   await waitForRoutes(context, {
+    answers: stack?.Answers ?? [],
     filters: [`stack=${name}`],
     outcome: 'The stack stays deployed.',
     quiet: flags.quiet,
@@ -127,8 +138,7 @@ export async function followRevision(
   const stopped =
     stack?.Services.filter(({ State }) => State === 'stopped').map(({ Key }) => Key) ?? [];
   if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));
-  const health = stack?.State === 'stopped' ? 'stopped' : 'healthy';
-  const outcome = faulty.length === 0 ? health : 'deployed with warnings';
+  const outcome = stack && !flags.isOnDemand ? await reportVerdict(context, stack) : 'deployed';
   say(`Stack ${name} is ${outcome} at revision ${revision}.`);
 }
 
@@ -166,6 +176,7 @@ async function waitUntilDeployed(
     if (hasProgress) checkWarnings(stack).forEach(warnOnce);
     const heading = followed > revision ? ['Rolling back:'] : ['Services:'];
     const live = (await canaries.next(stack)).slice(0, rows && Math.floor(rows / 2));
+    if (stack.Pending) live.push(`Checking the site: ${stack.Pending}`);
     if (hasProgress)
       screen.show([...heading, ...progressLines(stack, rows && rows - live.length), ...live]);
     const isHeld = canaries.awaitsPromotion && followed === revision;
@@ -185,7 +196,18 @@ async function waitUntilDeployed(
       reports.set(ID, await failureLines(context, failure, reports.get(ID)));
     }
     for (const lines of reports.values()) context.err.write(`\n${lines.join('\n')}\n`);
-    if (reports.size === 0 && stack.Message) context.err.write(`${escapeLine(stack.Message)}\n`);
+    if (stack.Advice)
+      context.err.write(
+        `\nThe site check failed: ${escapeLine(stack.Message ?? '')}\n${escapeLine(stack.Advice)}\n`,
+      );
+    else if (reports.size === 0 && stack.Message)
+      context.err.write(`${escapeLine(stack.Message)}\n`);
+    if (stack.State === 'rolled-back' || rollbacks.completed.length > 0) {
+      const change = { done: 'The rollback has ended', isRepair: true, quiet: flags.quiet };
+      await requireSite(context, { stack: name }, change).catch((error: unknown) =>
+        context.err.write(`\n${describeError(error)}\n`),
+      );
+    }
     throw new CliError(`\n${escapeLine(outcomeOf(stack, revisions, revision, rollbacks))}`);
   }
   return undefined;

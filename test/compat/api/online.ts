@@ -360,6 +360,7 @@ async function pauseUpdate(node: RecordingClient, cluster: RecordingClient): Pro
   await node.must(`GET /tasks/{${UpdateStatus.FailedTaskID}}`);
   await node.must('GET /tasks');
   await node.must('GET /findings?object=uploads&type=service');
+  await node.must('GET /site?service=uploads');
   await node.must('DELETE /services/{uploads}');
   // The paused service serves in all its slots, so it has no finding about a task.
   const { ContainerSpec, Placement } = workload.uploadsService(['false']).TaskTemplate;

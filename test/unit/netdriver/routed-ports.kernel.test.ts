@@ -176,7 +176,7 @@ describe('routed ports', { skip: noRoot }, () => {
       try {
         await eventually(() => {
           assert.equal(received.length, 3);
-          assert.deepEqual(kernel.busyConnections(webNetns), [busy, busy]);
+          assert.deepEqual(kernel.tcpConnections(webNetns, 'busy'), [busy, busy]);
         });
       } finally {
         for (const client of clients) client.destroy();

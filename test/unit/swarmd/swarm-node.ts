@@ -36,6 +36,7 @@ export function startable(
       error: () => undefined,
       refusedRoutes: () => [],
       failingRoutes: () => [],
+      onFailingRoutes: () => () => {},
       onHeld: () => () => {},
       setLeaderState: () => {},
     },

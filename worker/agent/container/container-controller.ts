@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
+import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { onAbort, unlessAborted } from '../../../common/async/abort.ts';
 import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
 import { identityOf } from '../../../common/docker/logs/log-selector.ts';
@@ -38,7 +39,13 @@ export interface ContainerControllerComponents
     TaskContainerComponents {
   readonly netdriver: Pick<
     NetDriverApi,
-    'renewGrant' | 'enableService' | 'disableService' | 'listeners' | 'openRequests' | 'setBackup'
+    | 'renewGrant'
+    | 'enableService'
+    | 'disableService'
+    | 'listeners'
+    | 'openRequests'
+    | 'hasPeers'
+    | 'setBackup'
   >;
   readonly logger: Logger;
   readonly secondWriters: SecondWriters;
@@ -56,6 +63,7 @@ export class ContainerController implements Controller {
   #canary: Task['canary'];
   #owner: Task['owner'];
   #isListening = false;
+  #hasPeers = false;
   /** Shared, because the removal of a task may interrupt its shutdown. */
   #preStop: Promise<void> | undefined;
   #stopWarning: Error | undefined;
@@ -130,6 +138,7 @@ export class ContainerController implements Controller {
   async shutdown(signal: AbortSignal, report?: Report): Promise<void> {
     const alive = this.#inStopOrder().filter(({ isAlive }) => isAlive);
     if (alive.length === 0) return;
+    if (report) this.#reportPeers(report);
     if (report && this.#hasOpenRequests())
       report('finishing requests', { reason: TaskReason.FINISHING_REQUESTS });
     if (this.#main.isAlive) await this.#disableService();
@@ -183,6 +192,7 @@ export class ContainerController implements Controller {
         ...(items.length > 0 && { sidecars: { items } }),
         ...(ephemeralVolume && { ephemeralVolume }),
         ...(requestsCut > 0 && { requestsCut }),
+        ...(this.#hasPeers && status === 'running' && { hasPeers: true }),
       },
       ports: portStatus(this.#task, container),
     };
@@ -220,6 +230,13 @@ export class ContainerController implements Controller {
   #hasOpenRequests(): boolean {
     if (!this.#main.isAlive || !this.#ports.status) return false;
     return this.#components.netdriver.openRequests(this.#main.require().id, 'all') > 0;
+  }
+
+  /** Over their open connections it keeps answering in place of its successor, so the site check waits for its end. */
+  #reportPeers(report: Report): void {
+    if (!this.#main.isAlive || !this.#task.serviceAnnotations?.labels[STACK_LABEL]) return;
+    this.#hasPeers = this.#components.netdriver.hasPeers(this.#main.require().id);
+    if (this.#hasPeers) report();
   }
 
   #isMarkStale(): boolean {

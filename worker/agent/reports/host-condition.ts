@@ -1,3 +1,4 @@
+import { waitFor } from '../../../common/async/abort.ts';
 import { sleep } from '../../../common/async/clock.ts';
 import { within } from '../../../common/async/deadline.ts';
 import { abbreviate } from '../../../common/base/abbreviate.ts';
@@ -50,6 +51,12 @@ export class HostCondition {
       ...(routes.loaded && { loadedRoutes: routes.loaded }),
       ...(proxyError && { proxyError: abbreviate(proxyError, PROXY_ERROR_LENGTH_MAX) }),
     };
+  }
+
+  /** For one session. A deploy waits for the reports of failing routes, so they do not wait for a heartbeat. */
+  expedite(signal: AbortSignal): Promise<never> {
+    const { netdriver, routes } = this.#components;
+    return waitFor<never>(signal, () => netdriver.proxy.onFailingRoutes(() => routes.loads.fire()));
   }
 
   /** Sends a heartbeat ahead of its time. Later heartbeats repeat it, to a new leader too. */

@@ -95,7 +95,7 @@ export function routeCheck(context: Context, facts: HostFacts, live: readonly Ap
     return (
       refusal ??
       (reported && liveFinding(context, facts, target, reported)) ??
-      errorsFinding(context.tx, facts.entry, target, object) ??
+      errorsFinding(context, facts.entry, target, object) ??
       []
     );
   });

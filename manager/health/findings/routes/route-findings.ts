@@ -22,8 +22,10 @@ import { requestFailures } from '../../../model/routes/request-failures.ts';
 import { certificateFault } from '../../../model/routes/status.ts';
 import type { Serving } from '../../../model/serving.ts';
 import type { ReadTx } from '../../../store/types.ts';
+import { probeName } from '../../../workloads/response-checks/probe.ts';
 import type { Context } from '../context.ts';
 import { nodeRef, serviceRef, timestamp } from '../describe.ts';
+import { dependencyDetails, siteFinding } from './site-findings.ts';
 
 const CERTIFICATE_KINDS: Readonly<Record<ApiCertificate['State'], FindingKind>> = {
   valid: 'certificate-chain',
@@ -34,7 +36,8 @@ const CERTIFICATE_KINDS: Readonly<Record<ApiCertificate['State'], FindingKind>> 
 };
 
 /** The findings that a service's tasks do not explain. One with `serving: false` stops a route. */
-export function routeFindings({ tx, now }: Context, service: Service, serving: Serving): Finding[] {
+export function routeFindings(context: Context, service: Service, serving: Serving): Finding[] {
+  const { tx, now } = context;
   const routes = routesOf(service.spec);
   if (routes.length === 0) return [];
   const object = serviceRef(service);
@@ -56,7 +59,7 @@ export function routeFindings({ tx, now }: Context, service: Service, serving: S
     ...unready,
     // Tasks that do not answer explain the errors better.
     ...(serving.serves ? routes : []).flatMap(
-      (route) => errorsFinding(tx, entry, { route, service }, object) ?? [],
+      (route) => errorsFinding(context, entry, { route, service }, object) ?? [],
     ),
   ];
 }
@@ -86,16 +89,25 @@ export function refusalFinding(
   return fault && faultFinding('route-not-loaded', object, fault, `route ${routeName(route)}: `);
 }
 
+/** What clients get, or what the probe got if that is graver or has a known cause. */
 export function errorsFinding(
-  tx: ReadTx,
+  context: Context,
   entry: EntryStatus,
   target: ServiceRoute,
   object: ObjectRef,
 ): Finding | undefined {
+  const { tx, answers } = context;
   const failures = requestFailures(tx, entry, target);
-  if (!failures) return undefined;
+  const probed = siteFinding(context, target, object);
+  const isExplained = answers?.some(
+    ({ route, protocol }) => protocol && route === probeName(target.route),
+  );
+  if (!failures || (probed?.serving === false && (isExplained || !failures.isDown))) return probed;
   const prefix = `route ${routeName(target.route)}: `;
-  const { serving: _, ...finding } = faultFinding('route-errors', object, failures, prefix);
+  const { serving: _, ...finding } = {
+    ...faultFinding('route-errors', object, failures, prefix),
+    details: dependencyDetails(tx, target.service),
+  };
   return failures.isDown ? { ...finding, serving: false } : { ...finding, severity: 'warning' };
 }
 

@@ -2,12 +2,14 @@ import { decodeLossy } from '../../../../common/formats/text-file.ts';
 import { CanaryStatus_Phase, type TrafficSplit } from '../../../../proto/gen/swarm/canary.ts';
 import type { Secret, Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { HostRoute } from '../../../../proto/gen/swarm/routes.ts';
-import { claimOf, type ServiceRoute } from '../../../model/routes/hosts.ts';
+import { claimOf, routesOf, type ServiceRoute } from '../../../model/routes/hosts.ts';
 import { reportsResponses } from '../../../model/routes/response-check.ts';
 import { scalesToZero } from '../../../model/services/autoscale.ts';
 import { activeCanary, trafficSplitOf } from '../../../model/services/canary.ts';
 import { nameOf } from '../../../model/specs/specs.ts';
-import type { ReadTx } from '../../../store/types.ts';
+import { findStack, isUnderWay } from '../../../model/specs/stack-content.ts';
+import { stackOf } from '../../../store/index-keys.ts';
+import type { ReadTx, StoreChange } from '../../../store/types.ts';
 import { taskVersionsOf } from './task-versions.ts';
 
 /** What entry nodes need to serve one route, whose `tls` is resolved. */
@@ -23,7 +25,18 @@ export function hostRouteOf(tx: ReadTx, { route, service }: ServiceRoute): HostR
     ...(route.redirect ? {} : policiesOf(service)),
     ...(!route.redirect && { versions: taskVersionsOf(tx, { route, service }) }),
     ...(!route.redirect && reportsResponses(service) && { isChecked: true }),
+    ...(!route.redirect &&
+      isUnderWay(findStack(tx, stackOf('service', service) ?? '')) && { isDeploying: true }),
   };
+}
+
+/** The hosts whose `isDeploying` has changed. */
+export function hostsOfDeploy(tx: ReadTx, change: StoreChange): string[] {
+  if (change.kind !== 'stack') return [];
+  if (change.type === 'update' && isUnderWay(change.old) === isUnderWay(change.object)) return [];
+  return tx
+    .find('service', { stack: nameOf(change.object.spec) })
+    .flatMap(({ spec }) => routesOf(spec).map(({ host }) => host));
 }
 
 function policiesOf(

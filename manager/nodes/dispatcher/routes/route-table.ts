@@ -3,11 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { Listeners } from '../../../../common/async/listeners.ts';
 import { type Pacing, TimeSlices } from '../../../../common/async/time-slices.ts';
 import { wildcardOf } from '../../../../common/edge/routes/route.ts';
-import { EntrySettings, VirtualHost } from '../../../../proto/gen/swarm/routes.ts';
+import { EntrySettings, type HostRoute, VirtualHost } from '../../../../proto/gen/swarm/routes.ts';
 import { owningStack } from '../../../model/owners.ts';
 import { entryListenersOf, routeConfigOf } from '../../../model/routes/config.ts';
 import { changedHosts, routedHosts } from '../../../model/routes/hosts.ts';
 import type { ReadTx, Store, StoreChange } from '../../../store/types.ts';
+import { hostsOfDeploy } from './host-route.ts';
 import { hasStandIns, withStandIns } from './stand-ins.ts';
 import { hostsOfChangedVersions } from './task-versions.ts';
 import { virtualHostOf } from './virtual-host.ts';
@@ -72,7 +73,11 @@ export class RouteTable {
 
   note(changes: readonly StoreChange[]): void {
     const hosts = this.#components.store.view((tx) =>
-      changes.flatMap((change) => [...changedHosts(change), ...hostsOfChangedVersions(tx, change)]),
+      changes.flatMap((change) => [
+        ...changedHosts(change),
+        ...hostsOfChangedVersions(tx, change),
+        ...hostsOfDeploy(tx, change),
+      ]),
     );
     const isReconfigured = changes.some(({ kind }) => kind === 'routeConfig');
     if (hosts.length > 0 || isReconfigured) void this.#refresh(hosts, false);
@@ -125,9 +130,11 @@ function changedOwners(a: HashedHost | undefined, b: HashedHost | undefined): st
 
 /** The owners of the routes of `host` that `other` lacks, or has in another form. */
 function ownersLacking(host: HashedHost | undefined, other: HashedHost | undefined): string[] {
+  // Clients see nothing of `isDeploying`, so no command waits for it.
+  const served = (route: HostRoute | undefined) => ({ ...route, isDeploying: false });
   const others = new Map(other?.message.routes.map((one) => [one.route?.path, one]));
   return (host?.message.routes ?? []).flatMap((one, index) => {
-    if (isDeepStrictEqual(one, others.get(one.route?.path))) return [];
+    if (isDeepStrictEqual(served(one), served(others.get(one.route?.path)))) return [];
     const stack = host?.stacks[index];
     return stack ? [one.serviceId, stackOwner(stack)] : [one.serviceId];
   });

@@ -1,6 +1,7 @@
 // The fields of services, tasks, jobs, stacks, secrets and configs.
 
 import type { ServiceObject, TaskObject } from '../../../../common/api/docker/objects.ts';
+import type { Site } from '../../../../common/api/health/site.ts';
 import type { StackMember } from '../../../../common/api/stacks/commands.ts';
 import type { StackLimitsObject } from '../../../../common/api/stacks/limits.ts';
 import type {
@@ -147,7 +148,8 @@ export const WORKLOAD_FIELDS = {
   }),
   stack: fieldsOf<StackObject>()({
     [STACK]: ({ Name }: StackObject) => Name,
-    $: 'Name State Revision UpdatedAt',
+    $: 'Name State Revision UpdatedAt Pending Advice',
+    Answers: 'Name Answer',
     Message: message,
     Services: {
       [STACK]: stackOfMember,
@@ -157,6 +159,10 @@ export const WORKLOAD_FIELDS = {
       Message: message,
       Warning: message,
     },
+  }),
+  site: fieldsOf<Site>()({
+    $: 'State HasStopped',
+    Routes: { $: 'Name Answer Change', Problem: message },
   }),
   member: fieldsOf<StackMember>()({
     [STACK]: stackOfStored('service'),

@@ -1,4 +1,4 @@
-import type { FastifyReply } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { isAllowed } from '../../../../common/api/access/roles.ts';
 import {
   type Diagnosis,
@@ -15,11 +15,14 @@ import {
   diagnose,
   electionMultiplier,
   type ManagerApi,
+  probedServices,
   type ReadTx,
   resolveTarget,
 } from '../../../../manager/index.ts';
+import type { SiteAnswer } from '../../../../proto/gen/swarm/stacks.ts';
 import { callerOf, clientRequestOf } from '../../access/caller.ts';
 import type { ApiComponents, RouteGroup } from '../../components.ts';
+import { controlFor } from '../../control.ts';
 import { withNodes } from '../../entry/node-stats.ts';
 import { localProxies } from '../../entry/proxies.ts';
 import { listRoutes } from '../../entry/route-list.ts';
@@ -52,7 +55,10 @@ export const findingRoutes: RouteGroup = (app, components) => {
     const view = <T>(read: (tx: ReadTx) => T) => manager.readLocal(read);
     const target = ref ? view((tx) => resolveTarget(tx, ref, type)) : undefined;
     const caller = callerOf(clientRequestOf(request.raw));
-    const diagnosis = await diagnose({ clock, yieldTurn, view, raft }, target, {
+    const isProbing = query.flag('probe') && raft.hasLeader && !raft.storageFault;
+    const serviceIds = isProbing ? view((tx) => probedServices(tx, target)) : [];
+    const answers = await siteAnswers(manager, request, serviceIds);
+    const diagnosis = await diagnose({ clock, yieldTurn, view, raft, answers }, target, {
       lookUp,
       mayLookUpSubdomains: caller !== undefined && isAllowed(caller, 'admin', undefined),
       liveRoutes: (host) => liveRoutes(components, reply, host),
@@ -66,6 +72,22 @@ export const findingRoutes: RouteGroup = (app, components) => {
     };
   });
 };
+
+/** The other findings must not depend on a leader that has just failed. */
+async function siteAnswers(
+  manager: ManagerApi,
+  request: FastifyRequest,
+  serviceIds: string[],
+): Promise<readonly SiteAnswer[]> {
+  if (serviceIds.length === 0) return [];
+  try {
+    return (await controlFor(manager, request).probeSite({ serviceIds, keepsWorst: false }))
+      .answers;
+  } catch (error) {
+    if (isSwarmError(error) && error.httpStatus >= 503) return [];
+    throw error;
+  }
+}
 
 /** A linearizable read, after which the local store is current. */
 async function hasLeader(manager: ManagerApi, clock: Clock): Promise<boolean> {

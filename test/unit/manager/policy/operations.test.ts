@@ -30,6 +30,7 @@ const LEVEL_3_OPERATIONS = [
   'internalRoot',
   'serviceMetrics',
   'awaitRoutes',
+  'probeSite',
   'startBackup',
   'startRestore',
   'startRemoval',

@@ -329,7 +329,7 @@ export class FakeKernel implements Kernel {
     return [];
   }
 
-  busyConnections(): [] {
+  tcpConnections(): [] {
     return [];
   }
 

@@ -27,6 +27,7 @@ function serve(routes: Record<string, Route> = {}, images: Record<string, string
   }));
   engine.serve({
     'GET /services': { json: services },
+    'GET /findings': { json: { verdict: 'healthy', findings: [] } },
     'POST /stacks/app/deploy': { json: PLAN },
     ...routes,
   });
@@ -188,6 +189,20 @@ test('the wait survives a broken stream, a server error and a lagging manager', 
   ]);
   const { code, stdout } = await deploy();
   assert.deepEqual([code, /healthy at revision 1/.test(stdout)], [0, true]);
+});
+
+test('"healthy" is printed only if why says so', async () => {
+  const object = { type: 'service', id: 'w', name: 'app_web' };
+  const findings = [
+    { severity: 'warning', object, summary: 'route a.test answers 500', details: [], advice: '' },
+  ];
+  serveWatches([jsonLines(status('deployed'))], {
+    'GET /findings': { json: { verdict: 'degraded', findings } },
+  });
+  const { code, stdout, stderr } = await deploy();
+  assert.equal(code, 0);
+  assert.match(stdout, /is deployed with warnings at revision 1/);
+  assert.match(stderr, /WARNING: service app_web: route a.test answers 500/);
 });
 
 test('a later revision does not decide the exit code', async () => {

@@ -125,12 +125,14 @@ export class AgentWorld {
             error: () => undefined,
             refusedRoutes: () => [],
             failingRoutes: () => [],
+            onFailingRoutes: () => () => {},
           },
           listeners: () => {
             this.socketReads++;
             return this.sockets;
           },
           openRequests: () => 0,
+          hasPeers: () => false,
           setBackup: (_id, isBackup) => {
             this.isBackup = isBackup;
           },

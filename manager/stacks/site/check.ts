@@ -1,0 +1,62 @@
+import type { Clock } from '../../../common/async/clock.ts';
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { newResponseCheck } from '../../model/routes/response-check.ts';
+import { isRunnable } from '../../model/tasks/tasks.ts';
+import { UNAVAILABLE_FACTOR } from '../../model/thresholds.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { isLingering } from '../progress.ts';
+import type { Regression } from './baseline.ts';
+
+export const SITE_ROUND_MS = 500;
+/** After a failure. Each stale connection of a pool fails once, between good answers. */
+const GOOD_ROUNDS = 3;
+/** Outlasts an entry node's report of requests that have ceased. */
+const CLIENTS_TIMEOUT_MIN_MS = 15_000;
+/** A task that was told to stop leaves the load balancers, and reports its peers, within this time. */
+const STOP_REPORT_MS = 800;
+/** A grace period may be hours long. */
+const OLD_TASKS_TIMEOUT_MS = 60_000;
+
+export type SiteState = 'pending' | 'succeeded' | 'failed';
+
+/** Judges rounds of answers, until the site is no worse than before or a route's time is up. */
+export class SiteCheck {
+  readonly #clock: Clock;
+  readonly #createdAt: number;
+  /** Monotonic, by route: its first regression, and the first that no starting server explains. */
+  readonly #since = new Map<string, { readonly worse: number; wrong?: number }>();
+  #goodRounds = GOOD_ROUNDS;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#createdAt = clock.monotonic();
+  }
+
+  /** An old task that may still answer in place of its successor. No round counts until it has ended. */
+  awaitedTask(tx: ReadTx, stack: string): Task | undefined {
+    if (this.#since.size > 0 || this.#clock.monotonic() - this.#createdAt > OLD_TASKS_TIMEOUT_MS)
+      return undefined;
+    return tx.find('task', { stack }).find((task) => {
+      if (!isLingering(tx, task) || task.jobIteration) return false;
+      const ageMs = Math.abs(this.#clock.now() - (task.meta?.updatedAt?.getTime() ?? 0));
+      return isRunnable(task) || task.status?.container?.hasPeers || ageMs < STOP_REPORT_MS;
+    });
+  }
+
+  judge(regressions: readonly Regression[]): SiteState {
+    this.#goodRounds = regressions.length > 0 ? 0 : this.#goodRounds + 1;
+    if (this.#goodRounds >= GOOD_ROUNDS) return 'succeeded';
+    return regressions.filter((one) => this.#isOverdue(one)).length > 0 ? 'failed' : 'pending';
+  }
+
+  #isOverdue({ answer, service }: Regression): boolean {
+    const now = this.#clock.monotonic();
+    const since = this.#since.get(answer.route) ?? { worse: now };
+    this.#since.set(answer.route, since);
+    if (!answer.mayBeStarting) since.wrong ??= now;
+    const { timeoutMs = 0 } = newResponseCheck(service) ?? {};
+    if (answer.isOfClients && now - since.worse < CLIENTS_TIMEOUT_MIN_MS) return false;
+    if (answer.mayBeStarting) return now - since.worse >= UNAVAILABLE_FACTOR * timeoutMs;
+    return now - (since.wrong ?? now) >= timeoutMs;
+  }
+}

@@ -1,0 +1,34 @@
+import type { Site } from '../../../../common/api/health/site.ts';
+import { invalid } from '../../../../common/base/errors.ts';
+import { checkSite } from '../../../../manager/index.ts';
+import type { RouteGroup } from '../../components.ts';
+import { controlFor } from '../../control.ts';
+import { requireManager } from '../../guards.ts';
+import { notFound } from '../../http/errors.ts';
+import { Query } from '../../http/query.ts';
+import { clientSignal } from '../../http/stream-reply.ts';
+import { lookUp } from '../../lookup.ts';
+
+export const siteCheckRoutes: RouteGroup = (app, { node, clock }) => {
+  // Not of Docker's API: whether routes answer as well as they did.
+  app.get('/site', async (request, reply): Promise<Site> => {
+    const manager = requireManager(node);
+    const query = new Query(request);
+    const [stacks, refs] = [query.strings('stack'), query.strings('service')];
+    if (stacks.length + refs.length === 0) throw invalid('name a stack or a service');
+    const services = await manager.read((tx) => {
+      const missing = stacks.find((stack) => tx.find('service', { stack }).length === 0);
+      if (missing !== undefined) throw notFound(`stack ${missing} not found`);
+      return refs.map((ref) => lookUp(tx, 'service', ref));
+    });
+    return checkSite(
+      {
+        clock,
+        view: (read) => manager.readLocal(read),
+        probeSite: (message) => controlFor(manager, request).probeSite(message),
+      },
+      { stacks, services, recovered: query.strings('recovered'), waits: query.flag('wait') },
+      clientSignal(reply),
+    );
+  });
+};
