@@ -1,6 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
-import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
 import {
   UpdateConfig_UpdateOrder as Order,
   TaskReason,
@@ -20,6 +19,7 @@ import { hasEnded, isRunnable, isRunning, stateOf } from '../../model/tasks/task
 import { mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
 import { keepsDataOf } from '../releases/fallback.ts';
 import { hasDependencies } from './dependency-wait.ts';
+import { mayComplete, yieldsToOneShot } from './one-shot.ts';
 import type { Placement, Plan } from './plan.ts';
 import { mustWait, type StartTimes, startTime } from './start-times.ts';
 
@@ -69,7 +69,9 @@ function restartTask(
   const place = { ...restartPlacement(plan, task), prepared };
   if (!mayRestart(task, history) || !mayPlace(place)) return;
   const mayJoin = place.like
-    ? siblings.every((sibling) => isPendingSuccessor(plan, sibling))
+    ? siblings.every(
+        (sibling) => isPendingSuccessor(plan, sibling) && !yieldsToOneShot(task, sibling),
+      )
     : siblings.length === 0 || replaceBeside(plan, task, siblings);
   if (!mayJoin) return;
   // The delay is for tasks that crash, not for those that their node stopped for a host shutdown.
@@ -171,9 +173,7 @@ const provenTimes = new WeakMap<Plan, number>();
 /** When the first task with the service's spec passed; Infinity if none has. */
 export function passedAt(plan: Plan): number {
   const timeOf = (task: Task) => {
-    const isDone =
-      stateOf(task) === TaskState.COMPLETE &&
-      restartOf(task.spec?.restart).condition !== Condition.ANY;
+    const isDone = stateOf(task) === TaskState.COMPLETE && mayComplete(task.spec);
     const runs = isRunnable(task) && isRunning(task) && !isUnproven(task);
     if (!(runs || isDone) || isDirty(plan.service, task, plan.nodeOf(task))) return Infinity;
     return runs ? plan.stateSince(task) : -Infinity;

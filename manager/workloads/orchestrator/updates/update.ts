@@ -1,6 +1,5 @@
 import type { Steps } from '../../../../common/async/time-slices.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
-import { RestartPolicy_RestartCondition as Condition } from '../../../../proto/gen/swarm/specs.ts';
 import {
   ResponseCheck_Phase as CheckPhase,
   UpdateConfig_FailureAction as FailureAction,
@@ -28,7 +27,7 @@ import {
 import { hasHostPorts } from '../../../model/specs/modes.ts';
 import { updateTime } from '../../../model/tasks/logical-time.ts';
 import { isOwnFailure, reasonOf } from '../../../model/tasks/reason.ts';
-import { isExhausted, restartOf } from '../../../model/tasks/restart-policy.ts';
+import { isExhausted } from '../../../model/tasks/restart-policy.ts';
 import {
   endedByItself,
   hasEnded,
@@ -39,6 +38,7 @@ import {
 } from '../../../model/tasks/tasks.ts';
 import { PLATFORM_FAILURES } from '../../../model/thresholds.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
+import { isCompletedOneShot, mayComplete } from '../one-shot.ts';
 import type { Plan } from '../plan.ts';
 import { isBeingReplaced, passedAt, placementOf } from '../restart.ts';
 import { mustWait, type StartTimes } from '../start-times.ts';
@@ -105,6 +105,7 @@ function* rollOut(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
     (configOf(plan.service).order === Order.START_FIRST || isPromotedEarly(plan)) &&
     !mustStopFirst(plan.service);
   if (startsFirst) yield* fallBackToStopFirst(plan, starts, memory);
+  if (mayComplete(plan.service.spec?.task)) yield* retireForCompleted(plan, memory);
   const slots = yield* progressOf(plan, memory);
   const waiting = slots.filter(({ dirty, created }) => dirty.length > 0 && !created);
   const [next] = waiting.sort(brokenFirst);
@@ -126,6 +127,14 @@ function* rollOut(plan: Plan, starts: StartTimes, memory: UpdateMemory): Steps {
   if (slots.length === 0 && openCandidate(plan.service) && !isRollingBack(plan.service))
     plan.advance({ kind: 'suspend' });
   else if (!isProbed) complete(plan, slots);
+}
+
+/** A one-shot task may complete without being seen running, so `retireReplaced` misses its predecessor. */
+function* retireForCompleted(plan: Plan, memory: UpdateMemory): Steps {
+  for (const { key, dirty, created } of yield* progressOf(plan, memory)) {
+    if (!created || !isCompletedOneShot(plan, key, created)) continue;
+    for (const task of dirty) plan.desire(task, TaskState.SHUTDOWN);
+  }
 }
 
 /** No new task could take the requests of an old one that stops first. */
@@ -233,7 +242,7 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
     if (stateOf(created) === TaskState.RUNNING) {
       if (ran === undefined) memory.runningSince.set(created.id, plan.stateSince(created));
     } else if (endedByItself(created)) {
-      if (isCompletedOneShot(plan, slot, created)) continue;
+      if (isCompletedOneShot(plan, slot.key, created)) continue;
       const isEarly = ran === undefined || plan.stateSince(created) - ran <= monitor;
       const check = created.responseCheck;
       if (isEarly || (check && check.phase !== CheckPhase.PASSED)) memory.failed.add(created.id);
@@ -244,15 +253,6 @@ function* observe(plan: Plan, slots: readonly Progress[], memory: UpdateMemory):
       else plan.wake(deadline);
     }
   }
-}
-
-/** An exit with 0 is no failure if the restart policy accepts it and the task replaced no running one. */
-function isCompletedOneShot(plan: Plan, { key, dirty }: Progress, task: Task): boolean {
-  if (stateOf(task) !== TaskState.COMPLETE || dirty.length > 0) return false;
-  if (restartOf(task.spec?.restart).condition === Condition.ANY) return false;
-  const tasks = plan.slots.get(key) ?? [];
-  const predecessor = tasks[tasks.findIndex(({ id }) => id === task.id) - 1];
-  return !predecessor || endedByItself(predecessor);
 }
 
 /** True when the update does not go on: it is paused, or has become a rollback. */
@@ -320,6 +320,11 @@ function taskToKeep(dirty: readonly Task[]): Task | undefined {
 function replace(plan: Plan, starts: StartTimes, { dirty }: Progress, method: Method): void {
   const [first] = dirty;
   if (!first) return;
+  // A completed task holds its slot only as the newest, and the tasks of one plan have no order.
+  if (mayComplete(plan.service.spec?.task) && first.logicalTime === plan.logicalTime) {
+    plan.wake(plan.view.now);
+    return;
+  }
   const kept = method === 'stop-at-once' ? undefined : taskToKeep(dirty);
   for (const task of dirty) if (task !== kept) plan.desire(task, TaskState.SHUTDOWN);
   const prepared = method === 'prepare-first' && kept !== undefined;

@@ -53,6 +53,7 @@ export class FakeEngine {
   /** What standalone containers have. */
   attachments: ContainerAttachment[] = [];
   hook = async (): Promise<void> => {};
+  onStart: ((container: Container) => void) | undefined;
   startError: Error | undefined;
   /** The call that waits for a hung mount until it is cancelled. */
   hangsIn: 'create' | 'start' | undefined;
@@ -273,6 +274,7 @@ export class FakeEngine {
     for (const { name } of container.mounts) checkActive(name, this.volumes.stamps.get(name));
     this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: 1 });
     this.#emit(container, 'start');
+    this.onStart?.(this.#get(id));
     return true;
   }
 
