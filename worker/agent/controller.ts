@@ -33,6 +33,8 @@ export interface Controller {
   stopWarning?(): Error | undefined;
   /** Replaces the status message for as long as it lasts. */
   notice?(): Note | undefined;
+  /** When the task's main process ended, if it has; in milliseconds since the epoch. */
+  exitedAt?(): number | undefined;
   /** True if no process of the task can have run. */
   neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */

@@ -212,6 +212,10 @@ export class ContainerController implements Controller {
     return undefined;
   }
 
+  exitedAt(): number | undefined {
+    return this.#main.find()?.state.finishedAt || undefined;
+  }
+
   neverStarted(): boolean {
     return this.#main.neverStarted();
   }

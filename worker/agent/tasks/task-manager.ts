@@ -34,7 +34,7 @@ export class TaskManager {
   /** The message of the status while the controller has no notice. */
   #note: Note;
   #toldAt = 0;
-  #isHostStopping = false;
+  #hostShutdownAt: number | undefined;
   #inFlight: { step: Step; abort: AbortController } | undefined;
   #loop: Promise<void> = Promise.resolve();
 
@@ -73,7 +73,8 @@ export class TaskManager {
 
   /** Stops the task for a host shutdown; resolves when it has ended. */
   async shutDown(): Promise<void> {
-    this.#isHostStopping ||= this.#task.desiredState < TaskState.SHUTDOWN;
+    if (this.#task.desiredState < TaskState.SHUTDOWN)
+      this.#hostShutdownAt = this.#components.clock.now();
     this.update({ ...this.#task, desiredState: TaskState.SHUTDOWN });
     const closing = this.#closing.signal;
     while (this.#status.state <= TaskState.RUNNING && !closing.aborted) {
@@ -123,6 +124,10 @@ export class TaskManager {
     let outcome: unknown;
     try {
       outcome = await this.#operation(step.operation)(signal);
+      if (step.operation === 'shutdown' && this.#exitedBeforeHostShutdown()) {
+        await this.#operation('wait')(signal);
+        outcome = 'complete';
+      }
     } finally {
       this.#inFlight = undefined;
     }
@@ -130,12 +135,19 @@ export class TaskManager {
     this.#enter(state, { message, ...this.#endOf(state) });
   }
 
+  /** Such a task is reported with its exit code, or a finished job would run again. */
+  #exitedBeforeHostShutdown(): boolean {
+    if (this.#hostShutdownAt === undefined) return false;
+    return (this.#components.controller.exitedAt?.() ?? Infinity) < this.#hostShutdownAt;
+  }
+
   #endOf(state: TaskState): Partial<FailureStatus> {
     if (state === TaskState.COMPLETE) return { reason: TaskReason.EXITED };
     if (state !== TaskState.SHUTDOWN) return {};
     const warning = this.#components.controller.stopWarning?.();
     const failure = warning && failureStatus(warning);
-    if (this.#isHostStopping) return { err: failure?.err ?? '', reason: TaskReason.HOST_REBOOTED };
+    if (this.#hostShutdownAt !== undefined)
+      return { err: failure?.err ?? '', reason: TaskReason.HOST_REBOOTED };
     return failure ?? {};
   }
 

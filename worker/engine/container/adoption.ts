@@ -7,7 +7,7 @@ import type { OciSpec } from '../../runtime/oci/types.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { TaskInfo } from '../../runtime/task.ts';
 import type { EngineDatabase } from '../record/database.ts';
-import { isActive, volumesOf } from '../record/record.ts';
+import { asStarted, type ContainerRecord, isActive, volumesOf } from '../record/record.ts';
 import { ContainerEntry } from '../state/container.ts';
 import type { ContainerTable } from '../state/table.ts';
 import { snapshotOwner } from '../volume/image-mounts.ts';
@@ -50,8 +50,9 @@ export async function adopt(
     runtime.tasks.list(),
     runtime.tasks.defined(init.labels),
   ]);
-  for (const record of records) table.restore(new ContainerEntry(record));
   const taskOf = new Map(tasks.map((task) => [task.containerId, task]));
+  for (const record of records)
+    table.restore(new ContainerEntry(withStartOutcome(record, taskOf.get(record.id))));
   const specOf = new Map(defined.map(({ id, spec }) => [id, spec]));
   const running = table.all().filter((entry) => {
     const status = taskOf.get(entry.id)?.status;
@@ -69,6 +70,15 @@ export async function adopt(
   );
   await removeStrays(components, init, defined, taskOf);
   return table.all().filter(({ record }) => record.state.status === 'restarting');
+}
+
+/** containerd knows whether a start that the previous daemon began has taken effect. */
+function withStartOutcome(
+  { pendingStart, ...record }: ContainerRecord,
+  task: TaskInfo | undefined,
+): ContainerRecord {
+  if (!pendingStart || !task || task.status === 'created') return record;
+  return { ...record, ...asStarted(record, { ...pendingStart, pid: task.pid }) };
 }
 
 async function resume(

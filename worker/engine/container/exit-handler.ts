@@ -10,7 +10,7 @@ import type { ProcessExit } from '../../runtime/task.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
-import { volumesOf } from '../record/record.ts';
+import { type PendingExit, volumesOf } from '../record/record.ts';
 import type { ContainerEntry, Run } from '../state/container.ts';
 import { StdinGate } from '../state/stdin-gate.ts';
 import type { ContainerTable } from '../state/table.ts';
@@ -52,6 +52,7 @@ export interface AfterExit {
   autoRemove(entry: ContainerEntry): Promise<void>;
 }
 
+type ObservedExit = ProcessExit & Pick<ContainerState, 'lostWith'>;
 type RunParts = Pick<Run, 'io' | 'log' | 'spec'> & { readonly pid: number };
 
 /** Watches running processes and cleans up after they exit. */
@@ -71,6 +72,10 @@ export class ExitHandler {
   /** Stops watching; later exits are handled by the next daemon run. */
   stop(): void {
     this.#stopping.abort();
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   /**
@@ -106,11 +111,12 @@ export class ExitHandler {
 
   /**
    * Records an exit and releases the process's resources. With `atBoot`, the exit was not observed,
-   * and the caller is responsible for restarting or removing the container.
+   * and the caller is responsible for restarting or removing the container. A stored exit overrides
+   * `observed`.
    */
   async finish(
     entry: ContainerEntry,
-    exit: ProcessExit & Pick<ContainerState, 'lostWith'>,
+    observed: ObservedExit,
     parts: Pick<Run, 'io' | 'log'> | undefined,
     { atBoot }: { atBoot: boolean } = { atBoot: false },
   ): Promise<void> {
@@ -118,8 +124,7 @@ export class ExitHandler {
     health.stop(entry);
     entry.isExiting = true;
     const endpoints = entry.record.sandbox?.info.endpoints ?? [];
-    if (exit.lostWith !== 'host') await this.#reportMissedOom(entry);
-    const isDiskFull = exit.exitCode !== 0 && (await this.#parts.reserve.isFull());
+    const exit = entry.record.pendingExit ?? (await this.#storeExit(entry, observed));
     await starter.clear(entry.record).catch((error: unknown) => {
       // The process has exited regardless. The next start or the removal retries the cleanup.
       logger.error({ err: error, id: entry.id }, 'failed to clean up exited container process');
@@ -138,11 +143,11 @@ export class ExitHandler {
     // The stop must be stored, or it would restart after a reboot. It may have filled the disk
     // itself.
     if (entry.record.stoppedByUser) await this.#parts.reserve.freeSpace();
-    const { sandbox: _, ...record } = entry.record;
-    const ranForMs = Math.max(0, exit.exitedAt - record.state.startedAt);
+    const { sandbox: _sandbox, pendingExit: _exit, ...record } = entry.record;
+    const ranForMs = Math.max(0, exit.finishedAt - record.state.startedAt);
     entry.record = record;
     entry.run = undefined;
-    const oomKilled = entry.oomReported;
+    const oomKilled = exit.oomKilled || entry.oomReported;
     entry.oomReported = false;
     entry.isExiting = false;
     await table.note(entry, {
@@ -151,10 +156,8 @@ export class ExitHandler {
         ...record.state,
         status: restarts ? 'restarting' : 'exited',
         pid: 0,
-        exitCode: exit.exitCode,
+        ...exit,
         oomKilled,
-        lostWith: exit.lostWith ?? (isDiskFull ? 'disk' : undefined),
-        finishedAt: exit.exitedAt,
       },
     });
     this.#announce(entry, endpoints, ranForMs);
@@ -162,6 +165,22 @@ export class ExitHandler {
     if (restarts && !atBoot) this.startLater(entry, ranForMs);
     else if (!atBoot) this.autoRemove(entry);
     entry.notifyExit();
+  }
+
+  async #storeExit(
+    entry: ContainerEntry,
+    { exitCode, exitedAt, lostWith }: ObservedExit,
+  ): Promise<PendingExit> {
+    if (lostWith !== 'host') await this.#reportMissedOom(entry);
+    const isDiskFull = exitCode !== 0 && (await this.#parts.reserve.isFull());
+    const pendingExit: PendingExit = {
+      exitCode,
+      finishedAt: exitedAt,
+      oomKilled: entry.oomReported,
+      lostWith: lostWith ?? (isDiskFull ? 'disk' : undefined),
+    };
+    await this.#parts.table.note(entry, { pendingExit });
+    return pendingExit;
   }
 
   #announce(entry: ContainerEntry, endpoints: readonly EndpointInfo[], ranForMs: number): void {

@@ -8,6 +8,7 @@ import { signalMember } from '../../runtime/system/cgroup.ts';
 import { requestedSignalNumber, signalNumber } from '../../runtime/system/signals.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
 import type { TaskLogs } from '../logs/task-logs.ts';
+import { asStarted } from '../record/record.ts';
 import type { ContainerEntry } from '../state/container.ts';
 import { startFailureCode } from '../state/exit-code.ts';
 import { asPopulated, type WriteGate } from '../state/write-gate.ts';
@@ -120,6 +121,7 @@ export class Lifecycle {
     entry.cancelRestart();
     entry.starts.cancel(entry.id, 'stopped');
     await entry.lock.run(async () => {
+      if (entry.isExiting) await entry.run?.over;
       if (!(await this.#terminate(entry, signalNumber(stopSignalOf(entry))))) return;
       // For the agent after the next boot: a locked manager runs none now.
       await this.#parts.table.note(entry, { state: { ...entry.record.state, lostWith: 'host' } });
@@ -212,26 +214,15 @@ export class Lifecycle {
     try {
       started = await this.#parts.starter.start(entry, signal);
     } catch (error) {
-      await this.#startFailed(entry, error).finally(() => entry.endLaunch());
+      // The process may run although the daemon's stop has cut the call. The next daemon adopts it.
+      if (exits.isStopped) entry.endLaunch();
+      else await this.#startFailed(entry, error).finally(() => entry.endLaunch());
       throw error;
     }
     const run = exits.watch(entry, started);
     entry.run = run;
-    await table.note(entry, {
-      ...this.#sandboxOf(entry),
-      healthLog: [],
-      failingStreak: 0,
-      state: {
-        status: 'running',
-        pid: started.pid,
-        exitCode: 0,
-        error: '',
-        oomKilled: false,
-        startedAt: started.startedAt,
-        finishedAt: entry.record.state.finishedAt,
-        health: 'none',
-      },
-    });
+    const sandbox = this.#parts.sandboxes.stateOf(entry);
+    await table.note(entry, asStarted(entry.record, { ...started, sandbox }));
     entry.endLaunch();
     for (const { networkId, networkName } of started.sandbox.endpoints) {
       events.emit('network', 'connect', networkId, {
@@ -246,11 +237,6 @@ export class Lifecycle {
     await this.#parts.health.begin(entry).finally(run.announce);
   }
 
-  #sandboxOf(entry: ContainerEntry) {
-    const sandbox = this.#parts.netdriver.sandbox(entry.id);
-    return sandbox ? { sandbox } : {};
-  }
-
   async #startFailed(entry: ContainerEntry, error: unknown): Promise<void> {
     const message = errorMessage(error);
     const exitCode = startFailureCode(message, CANNOT_START);
@@ -263,7 +249,10 @@ export class Lifecycle {
       error: withoutHiddenValues(message),
       pid: 0,
     } as const;
-    await this.#parts.table.note(entry, { state: { ...entry.record.state, ...failed } });
+    await this.#parts.table.note(entry, {
+      pendingStart: undefined,
+      state: { ...entry.record.state, ...failed },
+    });
     // A container waiting for the swarm retries every 2 s; do not report each attempt.
     const isWorthReporting = isLast || !isWaiting(error);
     if (isWorthReporting)

@@ -207,6 +207,7 @@ export class Starter {
       io.handOver();
       sandboxes.activate(entry);
       const startedAt = this.#parts.clock.now();
+      await table.note(entry, { pendingStart: { startedAt, sandbox: sandboxes.stateOf(entry) } });
       await runtime.tasks.start(record.id);
       this.connectInput(entry, io);
       return { pid, startedAt, io, log, spec, sandbox };

@@ -126,6 +126,10 @@ export class Sandboxes {
     this.#netdriver.activate(entry.id);
   }
 
+  stateOf(entry: ContainerEntry): SandboxState | undefined {
+    return this.#netdriver.sandbox(entry.id);
+  }
+
   /** Idempotent. The container keeps its swarm addresses until `release`. */
   async close(entry: ContainerEntry): Promise<void> {
     await this.#netdriver.removeSandbox(entry.id);

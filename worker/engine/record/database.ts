@@ -61,6 +61,8 @@ export class EngineDatabase {
   #next: { readonly batch: Batch; readonly done: Promise<void> } | undefined;
   /** A write failed, e.g. for want of room: what LevelDB would append next could not be read again. */
   #spoiled = false;
+  /** A late write must not reopen the database. */
+  #isClosed = false;
 
   constructor(init: { path: string }) {
     this.#path = init.path;
@@ -69,6 +71,7 @@ export class EngineDatabase {
 
   /** Throws SWM_DAMAGED when something that was written is missing, and SWM_NEWER_FORMAT. */
   async open(): Promise<void> {
+    this.#isClosed = false;
     try {
       // LevelDB would make it readable by everybody.
       await mkdir(this.#path, { recursive: true, mode: 0o700 });
@@ -86,6 +89,7 @@ export class EngineDatabase {
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#level?.close();
     await this.#mark.close();
   }
@@ -171,7 +175,7 @@ export class EngineDatabase {
   }
 
   async #writeBatch({ ops, sync }: Batch): Promise<void> {
-    if (this.#spoiled) await this.#reopen();
+    if (this.#spoiled && !this.#isClosed) await this.#reopen();
     const before = new Map(ops.map(({ key }) => [key, this.#sums.get(key)]));
     const count = this.#mark.next();
     for (const op of ops)

@@ -8,8 +8,17 @@ import {
 } from '../../../netdriver/index.ts';
 import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
 import { migrateFirstRelease } from './migrations.ts';
-import type { ContainerRecord, HookProgress, InjectedPath, SwarmAttachment } from './record.ts';
+import type {
+  ContainerRecord,
+  HookProgress,
+  InjectedPath,
+  PendingExit,
+  PendingStart,
+  SwarmAttachment,
+} from './record.ts';
 import { seedShape } from './seeds.ts';
+
+const lostWith = is.optional(is.oneOf('host', 'runtime', 'disk'));
 
 const state = is.object<ContainerState>({
   status: is.oneOf('created', 'running', 'paused', 'restarting', 'removing', 'exited', 'dead'),
@@ -20,7 +29,7 @@ const state = is.object<ContainerState>({
   startedAt: is.number,
   finishedAt: is.number,
   health: is.oneOf('none', 'starting', 'healthy', 'unhealthy'),
-  lostWith: is.optional(is.oneOf('host', 'runtime', 'disk')),
+  lostWith,
 });
 
 const mount = is.object<MountPoint>({
@@ -82,6 +91,17 @@ export const CONTAINER_FORMAT = new StoredFormat({
       is.object<HookProgress>({ phase: is.string, succeeded: is.number, pid: is.number }),
     ),
     state,
+    pendingStart: is.optional(
+      is.object<PendingStart>({ startedAt: is.number, sandbox: is.optional(sandboxShape) }),
+    ),
+    pendingExit: is.optional(
+      is.object<PendingExit>({
+        exitCode: is.number,
+        finishedAt: is.number,
+        oomKilled: is.boolean,
+        lostWith,
+      }),
+    ),
     healthLog: is.listOf(probe),
     failingStreak: is.number,
     restartCount: is.number,

@@ -36,6 +36,18 @@ export interface HookProgress {
   readonly pid: number;
 }
 
+/** Stored before the process starts, so that the next daemon does not run it a second time. */
+export interface PendingStart {
+  readonly startedAt: number;
+  readonly sandbox?: SandboxState | undefined;
+}
+
+/** Stored before the cleanup, which deletes containerd's record of the exit. */
+export type PendingExit = Pick<
+  ContainerState,
+  'exitCode' | 'finishedAt' | 'oomKilled' | 'lostWith'
+>;
+
 /** A container's persistent state, as stored in the database. Immutable: updates replace it. */
 export interface ContainerRecord {
   readonly id: string;
@@ -63,6 +75,8 @@ export interface ContainerRecord {
   readonly peerConfiguresNetwork?: boolean;
   readonly hookProgress?: HookProgress;
   readonly state: ContainerState;
+  readonly pendingStart?: PendingStart | undefined;
+  readonly pendingExit?: PendingExit | undefined;
   readonly healthLog: readonly HealthResult[];
   readonly failingStreak: number;
   readonly restartCount: number;
@@ -86,6 +100,21 @@ export const newState: ContainerState = {
   finishedAt: 0,
   health: 'none',
 };
+
+/** The change to a record whose process has started. */
+export function asStarted(
+  { state: { finishedAt } }: ContainerRecord,
+  { pid, startedAt, sandbox }: PendingStart & { readonly pid: number },
+): Partial<ContainerRecord> {
+  return {
+    ...(sandbox && { sandbox }),
+    pendingStart: undefined,
+    pendingExit: undefined,
+    healthLog: [],
+    failingStreak: 0,
+    state: { ...newState, status: 'running', pid, startedAt, finishedAt },
+  };
+}
 
 /** Whether the container has a process. */
 export const isActive = ({ state }: ContainerRecord): boolean =>

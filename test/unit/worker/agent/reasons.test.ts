@@ -53,6 +53,29 @@ test('a host shutdown is the reason, also of an exit with 0 that the agent did n
   await world.agent.stop({ leave: false });
 });
 
+test('a host shutdown is not the reason of an exit that preceded it', async () => {
+  for (const [exitCode, state] of [
+    [0, TaskState.COMPLETE],
+    [3, TaskState.FAILED],
+  ] as const) {
+    const world = await AgentWorld.start();
+    await world.manager.put({ tasks: [task('job', 'n1')] });
+    await world.reaches('job', TaskState.RUNNING);
+    const finishedAt = world.manager.clock.now() - 50;
+    // The engine announces an exit only after its cleanup.
+    world.drain = async () => {
+      for (const one of world.engine.containers.values())
+        one.state = { ...one.state, status: 'exited', exitCode, finishedAt };
+    };
+    const done = world.agent.shutDown(Promise.resolve());
+    await world.reaches('job', state);
+    await world.run(1_000);
+    await done;
+    assert.equal(statusOf(world, 'job').reason, TaskReason.EXITED);
+    await world.agent.stop({ leave: false });
+  }
+});
+
 test('a failed pull tells an outage from a wrong name', async () => {
   const world = await AgentWorld.start();
   const noHost = Object.assign(new Error('getaddrinfo'), { code: 'ENOTFOUND' });

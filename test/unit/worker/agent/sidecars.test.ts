@@ -65,3 +65,17 @@ test('a sidecar that must complete holds the task until it has', async () => {
   engine.exit(side, 0);
   await world.reaches('t1', TaskState.RUNNING);
 });
+
+test('a sidecar that the previous daemon stopped after the main container exited does not fail the task', async () => {
+  for (const isRunning of [false, true]) {
+    const { world, engine, main, side } = await start();
+    if (isRunning) engine.health(side, 'healthy');
+    await world.run(2_000);
+    await world.agent.stop({ leave: false });
+    engine.exit(main, 0);
+    engine.exit(side, 143);
+    engine.containers.get(side)!.stoppedByUser = true;
+    await world.restartAgent();
+    await world.reaches('t1', TaskState.COMPLETE);
+  }
+});

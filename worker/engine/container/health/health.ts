@@ -77,6 +77,8 @@ export class HealthChecks {
   /** Resumes checks for a container adopted from a previous daemon run. */
   async resume(entry: ContainerEntry): Promise<void> {
     const { health } = entry.record.state;
+    // The previous daemon died before `begin`.
+    if (healthPlan(entry.record.config) && health === 'none') return this.begin(entry);
     if (!healthPlan(entry.record.config) || health === 'healthy') await this.#enable(entry);
     this.start(entry);
   }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
+import { deferred } from '../../../../../common/async/deferred.ts';
 import { Lifecycle } from '../../../../../worker/engine/container/lifecycle.ts';
 import { OciRuntimes } from '../../../../../worker/engine/index.ts';
 import { EngineDatabase } from '../../../../../worker/engine/record/database.ts';
@@ -103,6 +104,39 @@ describe('a daemon that restarts', { skip: skipReason }, () => {
     await eventually(() => lab.engine.get('always').state.status === 'running');
     await lab.engine.remove('brief', { force: false, volumes: true });
     await lab.engine.remove('always', { force: true, volumes: true });
+  });
+
+  for (const step of ['start', 'clear', 'removeSandbox'] as const) {
+    it(`knows the exit code if the previous one died after ${step}`, async (t) => {
+      const HostConfig = { RestartPolicy: { Name: 'on-failure' } } as const;
+      const { id } = await lab.engine.create({ Image: 'busybox', Cmd: ['true'], HostConfig }, {});
+      const owner = step === 'removeSandbox' ? lab.netdriver : lab.engine.runtime.tasks;
+      const { reached, restore } = hangAfter(t, owner, step);
+      void lab.engine.startContainer(id);
+      await reached;
+      restore();
+      await lab.restartEngine();
+      await eventually(() => lab.engine.get(id).state.status !== 'running');
+      const { status, exitCode, lostWith } = lab.engine.get(id).state;
+      assert.deepEqual([status, exitCode, lostWith], ['exited', 0, undefined]);
+      await lab.engine.remove(id, { force: false, volumes: true });
+    });
+  }
+
+  it('adopts a process whose start the previous one did not see', async (t) => {
+    const Healthcheck = { Test: ['CMD', 'true'], Interval: 1e7 };
+    const { id } = await lab.engine.create(
+      { Image: 'busybox', Cmd: ['sleep', '600'], Healthcheck },
+      {},
+    );
+    const { reached } = hangAfter(t, lab.engine.runtime.tasks, 'start');
+    void lab.engine.startContainer(id);
+    await reached;
+    await lab.restartEngine();
+    assert.equal(lab.engine.get(id).state.status, 'running');
+    assert.ok(lab.netdriver.adopted.some(({ config }) => config.containerId === id));
+    await eventually(() => lab.engine.get(id).state.health === 'healthy');
+    await lab.engine.remove(id, { force: true, volumes: true });
   });
 
   it('starts again what needs the swarm once that is there, and says what it waits for', async () => {
@@ -265,4 +299,17 @@ function isAlive(pid: number): boolean {
   } catch {
     return false;
   }
+}
+
+/** The method takes effect and never returns, as if the daemon was killed there. */
+function hangAfter(t: TestContext, owner: object, name: string) {
+  const methods = owner as Record<string, (...args: unknown[]) => Promise<unknown>>;
+  const original = methods[name]?.bind(owner);
+  const { promise: reached, resolve } = deferred();
+  const { mock } = t.mock.method(methods, name, async (...args: unknown[]) => {
+    await original?.(...args);
+    resolve();
+    await deferred().promise;
+  });
+  return { reached, restore: () => mock.restore() };
 }
