@@ -7,7 +7,7 @@ import {
   NodeSpec_Availability as Availability,
   type ClusterSpec,
 } from '../../../../proto/gen/swarm/specs.ts';
-import type { RouteGroup } from '../../components.ts';
+import type { ApiComponents, RouteGroup } from '../../components.ts';
 import { controlFor } from '../../control.ts';
 import {
   clusterSpecFromApi,
@@ -24,6 +24,7 @@ import { clusterOf } from '../../lookup.ts';
 import type { InitRequest, JoinRequest, SwarmNodeApi } from '../../node-api.ts';
 import { localCopyWarnings } from '../data/local-copies.ts';
 import { checkInit } from './check-init.ts';
+import { awaitDemotion } from './demotion.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 import { leaveHint, leaveWarning } from './leave-warning.ts';
 
@@ -70,7 +71,7 @@ export const swarmRoutes: RouteGroup = (app, components) => {
   });
 
   app.post('/swarm/leave', async (request, reply) => {
-    await leave(node, new Query(request).flag('force'));
+    await leave(components, new Query(request).flag('force'));
     return reply.send();
   });
 
@@ -115,7 +116,7 @@ export const swarmRoutes: RouteGroup = (app, components) => {
   });
 };
 
-async function leave(node: SwarmNodeApi, force: boolean): Promise<void> {
+async function leave({ node, clock }: ApiComponents, force: boolean): Promise<void> {
   const { localNodeState, nodeId, role } = node.state();
   if (localNodeState === 'inactive') throw noSwarm();
   if (!force && localNodeState === 'locked') {
@@ -124,7 +125,8 @@ async function leave(node: SwarmNodeApi, force: boolean): Promise<void> {
       'Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.',
     );
   }
-  if (!force && role === 'manager') {
+  if (!force && role === 'manager' && localNodeState !== 'error') await awaitDemotion(node, clock);
+  if (!force && node.state().role === 'manager') {
     const members = node.manager?.members();
     const hint = leaveHint(nodeId, members);
     throw new SwarmError('SWM_UNAVAILABLE', leaveWarning(members), { hint });

@@ -4,8 +4,9 @@ import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swa
 import { NodeRole } from '../../../../proto/gen/swarm/types.ts';
 import type { InitRequest } from '../../../../swarmd/api/node-api.ts';
 import { leaveHint, leaveWarning } from '../../../../swarmd/api/routes/cluster/leave-warning.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
 import { member } from '../../manager/control-fixture.ts';
-import { addNode, apiBench, NODE_ID } from './bench.ts';
+import { type Answer, addNode, apiBench, NODE_ID } from './bench.ts';
 
 /** As the CLI sends `swarm init` without flags. */
 const INIT = {
@@ -253,6 +254,28 @@ test('leaving asks for force where something would be lost', async () => {
     [outside.status, outside.json.message],
     [503, 'This node is not part of a swarm'],
   );
+});
+
+test('leaving waits for a demotion, and names one that does not finish', async () => {
+  const clock = new VirtualClock();
+  const { call, control, node } = await apiBench({ clock });
+  await control.store.update((tx) => {
+    const stored = tx.get('node', NODE_ID)!;
+    tx.update('node', { ...stored, spec: { ...stored.spec!, desiredRole: NodeRole.WORKER } });
+  });
+  const leave = async () => {
+    let answer: Answer | undefined;
+    void call('POST', '/swarm/leave').then((one) => {
+      answer = one;
+    });
+    await clock.until(() => answer !== undefined, 60_000, 100);
+    return answer;
+  };
+  assert.match((await leave())?.json.message, /^This node's demotion has not finished/);
+  clock.setTimer(3_000, () => node.become({}, undefined));
+  clock.setTimer(6_000, () => node.become({ role: 'worker' }, undefined));
+  assert.equal((await leave())?.status, 200);
+  assert.deepEqual(node.calls, [['leave', false]]);
 });
 
 test('the warning counts the managers that stay', () => {
