@@ -4,6 +4,7 @@ import type { LimitTable } from './limit.ts';
 export const ROUTE_LIMITS = {
   perService: { subject: 'routes of a service', max: 100 },
   perHost: { subject: 'routes of a host', max: 200 },
+  redirects: { subject: 'redirect routes that are followed in search of a loop', max: 32 },
   total: { subject: 'routes in a swarm', max: 5_000 },
   host: { subject: 'host of a route', max: 253, unit: 'characters' },
   path: { subject: 'path of a route', max: 256, unit: 'characters' },

@@ -7,6 +7,7 @@ import type { StackEntry } from '../../proto/gen/swarm/stacks.ts';
 import { about } from '../admission/about.ts';
 import { withDerivedRoutes, withoutRoutes } from '../admission/routes/derive.ts';
 import { hostViolations } from '../admission/routes/hosts.ts';
+import { refuseNewLoops } from '../admission/routes/redirect-loops.ts';
 import { hostWarnings } from '../admission/routes/warnings.ts';
 import { withDerivedPolicies } from '../admission/service/policies.ts';
 import { findByName } from '../admission/stack/specs.ts';
@@ -79,6 +80,7 @@ export function* checkHosts(before: ReadTx, after: ReadTx, stack: string): Steps
       hostViolations(tx, host, afterHandovers(claimsOfHost(tx, host)));
     yield refuseNew(violationsIn(after), violationsIn(before));
   }
+  yield refuseNewLoops(before, after);
 }
 
 export function* stackCertificateWarnings(tx: ReadTx, stack: string): Steps<string[]> {

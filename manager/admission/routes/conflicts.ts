@@ -14,6 +14,7 @@ import type { ReadTx } from '../../store/types.ts';
 import { refuseNew } from '../violations.ts';
 import { refuseEntryPortClash } from './entry-ports.ts';
 import { hostViolations } from './hosts.ts';
+import { refuseServiceLoops } from './redirect-loops.ts';
 
 interface Taker {
   readonly takes: (name: string) => boolean;
@@ -55,6 +56,7 @@ export function refuseRouteConflicts(
       hostViolations(tx, host, afterHandovers(claims));
     refuseNew(violationsOf(after), violationsOf(before));
   }
+  if (!handedOver) refuseServiceLoops(tx, service);
 }
 
 export function routeConflict(tx: ReadTx, service: Service): SwarmError | undefined {

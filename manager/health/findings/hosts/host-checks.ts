@@ -3,7 +3,7 @@
 import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import type { ApiRoute } from '../../../../common/api/routes.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
-import { matchesPath, type Route, routeName } from '../../../../common/edge/routes/route.ts';
+import { type Route, routeName } from '../../../../common/edge/routes/route.ts';
 import { backendsOf } from '../../../model/routes/backends.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { entryListenersOf } from '../../../model/routes/config.ts';
@@ -11,6 +11,7 @@ import type { EntryStatus } from '../../../model/routes/entry-status.ts';
 import { failing, type RouteFault } from '../../../model/routes/fault.ts';
 import type { ServiceRoute } from '../../../model/routes/hosts.ts';
 import { routesOfHost } from '../../../model/routes/hosts.ts';
+import { redirectLoop } from '../../../model/routes/redirects.ts';
 import { routeStatus } from '../../../model/routes/status.ts';
 import { isSleeping } from '../../../model/services/autoscale.ts';
 import { servingOf } from '../../../model/serving.ts';
@@ -29,9 +30,6 @@ import { diagnoseTasks } from '../services/service-findings.ts';
 import { servesClients } from '../services/update-findings.ts';
 import { type Outcome, skipped } from './check.ts';
 import { addRouteAdvice } from './resolve-host.ts';
-
-/** Browsers follow no more. */
-const REDIRECTS_MAX = 20;
 
 const NODE_ERRORS_SHOWN = 5;
 
@@ -88,7 +86,7 @@ export function routeCheck(context: Context, facts: HostFacts, live: readonly Ap
     };
   }
   const findings = selected.flatMap((target) => {
-    const loop = redirectLoop(context.tx, target.route, facts.path);
+    const loop = loopFault(context.tx, target.route, facts.path);
     if (loop) return faultFinding('redirect-loop', object, loop);
     const reported = live.find(({ Name }) => Name === routeName(target.route));
     const refusal = refusalFinding(context.tx, facts.entry, target.route, object);
@@ -165,19 +163,11 @@ function routeText({ route, service }: ServiceRoute): string {
 }
 
 /** Follows a request for `path` through the redirects that keep its path. */
-function redirectLoop(tx: ReadTx, start: Route, path = start.path): RouteFault | undefined {
-  const hosts = [start.host];
-  let route: Route | undefined = start;
-  while (route?.redirect && !route.stripPrefix && hosts.length <= REDIRECTS_MAX) {
-    const next: string = route.redirect;
-    if (hosts.includes(next)) {
-      return failing(
-        `the redirects form a loop: ${[...hosts, next].join(' -> ')}`,
-        'Give one of these routes a port instead of redirect.',
-      );
-    }
-    hosts.push(next);
-    route = routesOfHost(tx, next).findLast((one) => matchesPath(one.route.path, path))?.route;
-  }
-  return undefined;
+function loopFault(tx: ReadTx, start: Route, path?: string): RouteFault | undefined {
+  const loop = redirectLoop((host) => routesOfHost(tx, host), start, path);
+  if (!loop) return undefined;
+  return failing(
+    `the redirects form a loop: ${loop}`,
+    'Give one of these routes a port instead of redirect.',
+  );
 }

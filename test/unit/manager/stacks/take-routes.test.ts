@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { parseRoutes } from '../../../../common/edge/routes/parse.ts';
 import { ROUTES_LABEL } from '../../../../common/edge/routes/route.ts';
+import { withRoutes } from '../../../../manager/admission/routes/derive.ts';
 import { findByName } from '../../../../manager/admission/stack/specs.ts';
 import { claimsOfHost, routesOf } from '../../../../manager/model/routes/hosts.ts';
 import { nameOf } from '../../../../manager/model/specs/specs.ts';
@@ -309,4 +311,61 @@ test('an exchange of routes that also changes ports and tasks is refused', async
     web('old', 'x.test:83,tls=off', 'q2', 'q'),
   ];
   await assert.rejects(world.submit('old', swapped), /until its successor is ready/);
+});
+
+const hop = (from: string, to: string) => `${from},redirect=${to},tls=off`;
+
+test('redirects that form a loop are refused, within a service and across stacks', async (t) => {
+  const world = await start(t, `${X} ${hop('a.test', 'b.test')}`);
+  for (const [label, loop] of [
+    [hop('b.test', 'a.test'), 'a.test -> b.test -> a.test'],
+    [
+      `${hop('b.test', 'c.test')} ${hop('c.test', 'a.test')}`,
+      'a.test -> b.test -> c.test -> a.test',
+    ],
+    [hop('b.test/x', 'a.test'), 'a.test -> b.test/x -> a.test'],
+    [`${hop('b.test', 'a.test')},strip-prefix`, 'a.test -> b.test -> a.test'],
+    [hop('*.c.test', 'www.c.test'), '*.c.test -> *.c.test'],
+  ] as const) {
+    const refusal = { message: `the redirects would form a loop: ${loop}` };
+    const added = web('new', label);
+    await assert.rejects(world.submit('new', [added]), refusal);
+    await assert.rejects(world.plane.control.createService({ spec: added.spec }), refusal);
+  }
+  await world.submit('new', [web('new', `${hop('b.test/x', 'a.test')},strip-prefix`)]);
+});
+
+test('a route that keeps redirects from looping cannot be dropped', async (t) => {
+  const hops = `${X} ${hop('x.test/a', 'y.test')} ${hop('y.test', 'x.test')}`;
+  const world = await start(t, `${hops} y.test/a:80,tls=off`);
+  const loop = /loop: x.test\/a -> y.test -> x.test\/a/;
+  await assert.rejects(world.submit('old', [web('old', hops)]), loop);
+  const spec = world.stored('old_web').spec as ServiceSpec;
+  const labels = { ...spec.annotations?.labels, [ROUTES_LABEL]: hops };
+  await assert.rejects(
+    world.update('old_web', { ...spec, annotations: { name: 'old_web', labels, indices: [] } }),
+    loop,
+  );
+});
+
+test('one deploy reverses a redirect between two services', async (t) => {
+  const world = await start(t);
+  for (const [x, y, redirect] of [
+    [X, hop('y.test', 'x.test'), ''],
+    [hop('x.test', 'y.test'), 'y.test:80,tls=off', 'y.test'],
+    [X, hop('y.test', 'x.test'), ''],
+  ] as const) {
+    await world.deploy('old', [web('old', x), web('old', y, 'web', 'other')]);
+    assert.equal(world.table()[0]?.route?.redirect, redirect);
+  }
+});
+
+test('a stored redirect loop does not block other changes of routes', async (t) => {
+  const world = await start(t);
+  const label = `${X} ${hop('a.test', 'b.test')} ${hop('b.test', 'a.test')}`;
+  const stored = world.stored('old_web');
+  const spec = withRoutes(stored.spec as ServiceSpec, parseRoutes(label));
+  await world.plane.store.update((tx) => tx.update('service', { ...stored, spec }));
+  await world.update('old_web', withRoutes(spec, parseRoutes(`${label} c.test:80,tls=off`)));
+  await world.deploy('old', [web('old', label)]);
 });
