@@ -14,6 +14,8 @@ export interface VolumePromotion {
   /** In a plan: what happened to the volume, and what would keep its services from starting. */
   readonly Reason: string;
   readonly Warnings: readonly string[];
+  /** In a plan: why the services may not work with this copy, although they start. */
+  readonly DataWarnings?: readonly string[];
   /** In a plan: `From` is unreachable, and may still be running the volume's tasks. */
   readonly HomeIsDown?: boolean;
   /** The new names of volumes that were in the way on `To`. */

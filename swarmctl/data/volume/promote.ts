@@ -67,7 +67,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
 }
 
 function printPlan(context: Context, plan: VolumePromotion): void {
-  const { Reason, Volumes, To, TakenAt, AgeSeconds, Warnings } = plan;
+  const { Reason, Volumes, To, TakenAt, AgeSeconds, Warnings, DataWarnings = [] } = plan;
   print(context, `${capitalize(Reason)}.`);
   print(
     context,
@@ -82,7 +82,7 @@ function printPlan(context: Context, plan: VolumePromotion): void {
       context,
       `Power ${plan.From.Name} off first. If it is only cut off, it still accepts writes from its own clients, and they are lost too.`,
     );
-  for (const warning of Warnings) context.err.write(`Warning: ${warning}\n`);
+  for (const warning of [...Warnings, ...DataWarnings]) context.err.write(`Warning: ${warning}\n`);
 }
 
 function promotionAt(path: string): OperationKind<VolumePromotion> {

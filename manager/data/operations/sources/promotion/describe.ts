@@ -9,6 +9,7 @@ import { ownerName } from '../../../../model/volumes/claims.ts';
 import { runningPromotion, standbyOf } from '../../../../model/volumes/copies/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { takenAtMs } from '../../../standby/status.ts';
+import { changedSecretWarnings } from '../../changed-secrets.ts';
 import {
   lossOf,
   oldestSnapshotMs,
@@ -27,16 +28,18 @@ export function previewPromotion(
   if (runningPromotion(tx.get('protection', volume))) return describePromotion(tx, volume, now);
   const plan = planPromotion(tx, volume, isForced);
   const { volumes, fromNodeId, copy } = plan;
+  const takenAt = oldestSnapshotMs(tx, volumes);
   const from = nodeName(tx, fromNodeId);
   const [Reason = `volume ${volume} is in place on ${from}, and its tasks will stop there`] =
     volumes.flatMap((name) => lossOf(tx, name) ?? []);
   return {
     Phase: 'planned',
     ...subject(tx, volumes, fromNodeId, copy.nodeId),
-    ...age(oldestSnapshotMs(tx, volumes), now),
+    ...age(takenAt, now),
     Reason,
     HomeIsDown: fromNodeId !== '' && isDown(tx.get('node', fromNodeId)),
     Warnings: promotionWarnings(tx, plan),
+    DataWarnings: changedSecretWarnings(tx, { kind: 'standby copy', volumes, takenAtMs: takenAt }),
     Kept: [],
     Error: '',
   };

@@ -40,6 +40,7 @@ import type { ReadTx } from '../../../../store/types.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
 import { requireIdle } from '../../../holds/checks.ts';
+import { changedSecretWarnings } from '../../changed-secrets.ts';
 import { atOneCopy, backupsOfNode, restoresPerNode } from './per-node.ts';
 import { chooseNode } from './placement.ts';
 
@@ -59,8 +60,19 @@ export function planRestore(
   backups: readonly StoredBackup[],
   caller: Caller | undefined,
 ): BackupRun {
+  const run = planGroup(tx, request, selectBackups(tx, request, backups, caller), backups, caller);
+  return { ...run, warnings: [...run.warnings, ...leftOut(tx, namesOf(run))] };
+}
+
+/** The run that restores `group`, which is of one snapshot. */
+export function planGroup(
+  tx: ReadTx,
+  request: StartRestoreRequest,
+  group: readonly StoredBackup[],
+  backups: readonly StoredBackup[],
+  caller: Caller | undefined,
+): BackupRun {
   const { target, newName, nodeId } = request;
-  const group = selectBackups(tx, request, backups, caller);
   checkLimit(BACKUP_LIMITS.groupVolumes, 'volumes', group.length);
   const volumes = group.map((backup) => {
     const name = newName || backup.volume;
@@ -90,11 +102,13 @@ export function planRestore(
     ...sideEffects(tx, backup, newName || backup.volume),
     ...(request.backupId ? [] : largerPredecessor(tx, backup, backups, caller)),
   ]);
-  return { ...run, warnings: [...warnings, ...leftOut(tx, namesOf(run))] };
+  const takenAtMs = group.find((backup) => isOwnBackup(tx, backup))?.takenAtMs;
+  const secrets = changedSecretWarnings(tx, { kind: 'backup', volumes: namesOf(run), takenAtMs });
+  return { ...run, warnings: [...warnings, ...secrets] };
 }
 
 /** Empty for the admins, and undefined for a name that is free. */
-function currentOwner(tx: ReadTx, name: string): string | undefined {
+export function currentOwner(tx: ReadTx, name: string): string | undefined {
   const ownership = volumeOwnership(tx, name);
   return ownership && (ownership.stack ?? '');
 }
@@ -203,7 +217,7 @@ function largerPredecessor(
   ];
 }
 
-function leftOut(tx: ReadTx, names: readonly string[]): string[] {
+export function leftOut(tx: ReadTx, names: readonly string[]): string[] {
   const related = new Set(names.flatMap((name) => snapshotGroup(tx, name)?.volumes ?? []));
   const others = [...related].filter((name) => !names.includes(name));
   return others.length > 0

@@ -164,7 +164,8 @@ export class MoveBench {
         ? TaskState.SHUTDOWN
         : Math.min(task.desiredState, TaskState.RUNNING);
       if (task.status.state >= state || task.status.state > TaskState.RUNNING) return;
-      tx.update('task', { ...task, status: { ...task.status, state } });
+      const appliedAt = new Date(this.clock.now());
+      tx.update('task', { ...task, status: { ...task.status, state, appliedAt } });
     });
   }
 
