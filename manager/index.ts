@@ -32,6 +32,7 @@ export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
 export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
+export { runsOfBatch } from './data/backups/batch.ts';
 export type {
   BackupExecutor,
   BackupJob,
@@ -64,6 +65,8 @@ export {
   inspectHomes,
 } from './data/operations/sources/promotion/operations.ts';
 export { planRestore, validateRestore } from './data/operations/sources/restore/plan.ts';
+export { type Listing, planStackRestore } from './data/operations/sources/restore/stack-plan.ts';
+export { stackTargets } from './data/operations/sources/restore/stack-scope.ts';
 export {
   type OwnedVolume,
   removableVolume,

@@ -22,6 +22,12 @@ export const BACKUP_RUN_LIMITS = {
   },
   backups: { subject: 'backups that run at a time; the others are queued', max: 4 },
   restores: { subject: 'restores that download at a time; the others are queued', max: 4 },
+  batchVolumes: {
+    subject: 'volumes and per-node copies in one restore of a stack',
+    max: 50,
+    hint: 'Leave some out with --exclude, and restore those afterwards.',
+  },
+  excluded: { subject: 'volumes that the restore of a stack excludes', max: 1_000 },
   retries: { subject: 'retries of a scheduled backup, after 1, 4 and 16 minutes', max: 3 },
   removed: {
     subject: 'backups that one request removes',

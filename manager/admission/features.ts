@@ -239,6 +239,7 @@ export const FEATURES: readonly Feature[] = [
   ),
   feature(3, 'managers', 'backupTarget', 'a backup target', () => true),
   feature(3, 'managers', 'backupRun', 'a backup to a target', () => true),
+  feature(5, 'managers', 'backupRun', 'restoring a stack', ({ batchId }) => Boolean(batchId)),
   feature(
     LINEAGE_FEATURE_LEVEL,
     'managers',

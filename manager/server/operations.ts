@@ -16,7 +16,7 @@ import * as targets from '../data/backups/targets/operations.ts';
 import * as holds from '../data/holds/operations.ts';
 import * as moves from '../data/operations/sources/move/operations.ts';
 import { cancelPromotion, promoteVolume } from '../data/operations/sources/promotion/operations.ts';
-import { startRestore } from '../data/operations/sources/restore/operations.ts';
+import { startRestore, startStackRestore } from '../data/operations/sources/restore/operations.ts';
 import { updateVolumePolicies } from '../data/policies/operations.ts';
 import * as volumes from '../data/records/operations.ts';
 import { claimRestoredVolume } from '../data/records/restored-volumes.ts';
@@ -99,6 +99,7 @@ const OPERATIONS = {
   removeBackupTarget: { handler: targets.removeBackupTarget, guard: guards.since(3) },
   startBackup: { handler: backups.startBackup, guard: guards.since(3) },
   startRestore: { handler: startRestore, guard: guards.since(3) },
+  startStackRestore: { handler: startStackRestore, guard: guards.since(5) },
   startRemoval: { handler: backups.startRemoval, guard: guards.since(4) },
   startVerify: { handler: backups.startVerify, guard: guards.since(3) },
   cancelBackupRun: { handler: backups.cancelBackupRun, guard: guards.since(3) },

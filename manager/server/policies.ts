@@ -20,6 +20,7 @@ import {
   authorizeCancel,
   authorizeRemovalRole,
   authorizeRestoreRole,
+  authorizeStackRestore,
 } from '../data/backups/access.ts';
 import { authorizePromotion } from '../data/operations/sources/promotion/operations.ts';
 import { authorizeRenewal } from '../edge/certificates/operations.ts';
@@ -77,6 +78,7 @@ export const POLICIES: { readonly [M in OperationName]: Policy<Request<M>> | typ
   // The handler judges the volumes, which only the repository can name.
   startRemoval: { check: authorizeRemovalRole },
   startRestore: { check: authorizeRestoreRole },
+  startStackRestore: { check: authorizeStackRestore },
   cancelBackupRun: { check: authorizeCancel },
   promoteVolume: { check: authorizePromotion },
   cancelPromotion: { check: authorizePromotion },

@@ -120,6 +120,18 @@ export interface RestoreRequest {
   readonly DryRun?: boolean;
 }
 
+export interface StackRestoreRequest {
+  readonly Target?: string;
+  /** An ID or its prefix. The other volumes get the backups nearest to it in time, instead of their latest. */
+  readonly Backup?: string;
+  /** `VOLUME`, or `NODE/VOLUME` for one copy of a per-node volume. */
+  readonly Exclude?: readonly string[];
+  /** The IDs of a plan's backups: the request restores exactly these, or is refused. */
+  readonly Pinned?: readonly string[];
+  /** Returns a `RestorePlan`, and starts nothing. */
+  readonly DryRun?: boolean;
+}
+
 export interface RestorePlan {
   /** That of the requested volume comes first. */
   readonly Backups: readonly BackupObject[];
@@ -170,6 +182,10 @@ export interface BackupRunObject {
   readonly Stack: string;
   /** Of a restore: those that use its volumes now. */
   readonly Slots: readonly VolumeSlot[];
+  /** Shared by the restores of one stack, which stop and start their tasks together. */
+  readonly BatchID?: string;
+  /** It has done the work of its phase, and waits for the rest of its batch. */
+  readonly AwaitsBatch?: boolean;
   readonly Scheduled: boolean;
   readonly Bytes: number;
   readonly TotalBytes: number;

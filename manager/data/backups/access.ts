@@ -9,6 +9,7 @@ import {
   BackupRun_Phase as Phase,
   type StartBackupRequest,
   type StartRestoreRequest,
+  type StartStackRestoreRequest,
 } from '../../../proto/gen/swarm/backups.ts';
 import { Mount } from '../../../proto/gen/swarm/specs.ts';
 import type { Actor } from '../../admission/policy/authorize.ts';
@@ -59,6 +60,13 @@ export function authorizeBackup({ tx, caller }: Actor, { volume }: StartBackupRe
 export function authorizeRestoreRole({ caller }: Actor, { volume }: StartRestoreRequest): void {
   if (!roleHas(caller.Role, 'deploy'))
     throw lacksRight(caller, 'deploy', `restore volume ${volume}`);
+}
+
+export function authorizeStackRestore(
+  { caller }: Actor,
+  { stack }: StartStackRestoreRequest,
+): void {
+  requireOwner(caller, stack, `restore stack ${stack}`);
 }
 
 /** The caller must own the backup, the name, and every copy that has the name. */

@@ -19,7 +19,7 @@ import { requireObject, writeOnce } from '../../admission/write.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { policiesOf } from '../../model/volumes/copies/protection.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
-import type { ReadTx } from '../../store/types.ts';
+import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requirePort } from '../node-calls.ts';
 import { planBackup } from './backup-plan.ts';
 import type { RepositoryKind } from './executor.ts';
@@ -114,21 +114,25 @@ export async function startRun(
   const runId = await writeOnce(context, (tx) => {
     const run = { ...plan(tx), id: newId(context.random) };
     requirePort(context.backupExecutor);
-    const pending = pendingRuns(tx);
-    const queued = pending.find(
+    const queued = pendingRuns(tx).find(
       (other) => other.phase === Phase.QUEUED && jobKey(other) === jobKey(run),
     );
     if (queued) return queued.id;
-    checkLimit(BACKUP_RUN_LIMITS.unfinished, 'runs', pending.length + 1);
-    if (restrictedCaller(context.origin)) {
-      const own = pending.filter(({ stack }) => stack === run.stack);
-      checkLimit(BACKUP_RUN_LIMITS.unfinishedOfStack, 'runs', own.length + 1);
-    }
-    admitFeatures(tx, 'backupRun', { before: undefined, after: run });
-    tx.create('backupRun', run);
+    createRun(tx, context, run);
     return run.id;
   });
   return { runId };
+}
+
+export function createRun(tx: WriteTx, context: BackupContext, run: BackupRun): void {
+  const pending = pendingRuns(tx);
+  checkLimit(BACKUP_RUN_LIMITS.unfinished, 'runs', pending.length + 1);
+  if (restrictedCaller(context.origin)) {
+    const own = pending.filter(({ stack }) => stack === run.stack);
+    checkLimit(BACKUP_RUN_LIMITS.unfinishedOfStack, 'runs', own.length + 1);
+  }
+  admitFeatures(tx, 'backupRun', { before: undefined, after: run });
+  tx.create('backupRun', run);
 }
 
 /** The named target, that of the policy, or the only one. An empty `volume` is the cluster's state. */

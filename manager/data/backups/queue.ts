@@ -9,11 +9,12 @@ import {
 import { byLastWrite } from '../../model/meta.ts';
 import { isUnfinishedRestore } from '../../model/volumes/restores.ts';
 import type { ReadTx, StoreChange } from '../../store/types.ts';
+import { peersOf } from './batch.ts';
 import { isBackup, namesOf, pendingRuns, unfinishedRuns } from './records.ts';
 import { isPruneOverdue } from './retention.ts';
 
-function usesRepository({ phase }: BackupRun): boolean {
-  return [Phase.SNAPSHOTTING, Phase.TRANSFERRING, Phase.PRUNING].includes(phase);
+function usesRepository({ phase, isAtBarrier }: BackupRun): boolean {
+  return !isAtBarrier && [Phase.SNAPSHOTTING, Phase.TRANSFERRING, Phase.PRUNING].includes(phase);
 }
 
 export function mayStart(tx: ReadTx, run: BackupRun, now: number): boolean {
@@ -64,7 +65,8 @@ export function runsAffectedBy(change: StoreChange, tx: ReadTx): BackupRun[] {
   if (change.kind !== 'backupRun' || change.type === 'remove') return [];
   const run = change.object;
   if (change.type === 'create') return [run];
-  if (change.old.phase === run.phase) return [];
+  if (change.old.phase === run.phase && change.old.isAtBarrier === run.isAtBarrier) return [];
   if (usesRepository(run) && run.phase !== Phase.PRUNING) return [run];
-  return [run, ...unfinishedRuns(tx).filter(({ phase }) => phase === Phase.QUEUED)];
+  const queued = unfinishedRuns(tx).filter(({ phase }) => phase === Phase.QUEUED);
+  return [run, ...queued, ...peersOf(tx, run).filter(({ isAtBarrier }) => isAtBarrier)];
 }

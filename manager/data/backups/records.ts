@@ -10,6 +10,7 @@ import { byLastWrite } from '../../model/meta.ts';
 import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { type Copy, releaseHold } from '../holds/holds.ts';
+import { mayPeerBeInstalled, peersOf } from './batch.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 import { targetNamed } from './targets/calls.ts';
 
@@ -65,6 +66,10 @@ export function endRun(
   for (const copy of copiesOfRun(run)) releaseHold(tx, copy, run.id);
   if (run.type === Type.VERIFY) recordVerification(tx, ended);
   if (isBackup(run) && ended.phase === Phase.FAILED) recordFailure(tx, ended, now);
+  if (ended.phase === Phase.COMPLETED || mayPeerBeInstalled(tx, run)) return;
+  // A batch that has replaced nothing ends as a whole: each run cancels the next.
+  const [peer] = peersOf(tx, run);
+  if (peer) endRun(tx, peer, { phase: Phase.CANCELLED, error: '' }, now);
 }
 
 function isPending(run: BackupRun): boolean {

@@ -24,6 +24,7 @@ const SLOW_METHODS: readonly string[] = [
   'createBackupTarget',
   'updateBackupTarget',
   'startRestore',
+  'startStackRestore',
   'startRemoval',
 ] satisfies (keyof ControlService)[];
 const SLOW_TIMEOUT_MS = BACKUP_RUN_LIMITS.request.max * 1_000 + 30_000;

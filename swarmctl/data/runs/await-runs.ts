@@ -3,8 +3,13 @@ import { type BackupRunObject, hasRunEnded } from '../../../common/api/data/back
 import { runTitle } from '../../../common/data/backups/text.ts';
 import { type Context, print } from '../../output/context.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
-import { type ResumeOptions, waitUntilResumed } from '../follow/slots.ts';
-import { runOutcome, runStatus } from './run-status.ts';
+import {
+  type ResumeOptions,
+  type Resumption,
+  slotName,
+  waitUntilResumed,
+} from '../follow/slots.ts';
+import { batchFailure, runOutcome, runProgress } from './run-status.ts';
 
 export interface RunFlags extends ResumeOptions {
   readonly detach?: boolean;
@@ -27,9 +32,19 @@ export async function awaitRuns(
   context: Context,
   runs: readonly BackupRunObject[],
   flags: RunFlags,
+  shownWarnings: readonly string[] = [],
 ): Promise<void> {
   const [first, ...others] = runs;
   if (!first) return;
+  const shown = new Set(shownWarnings);
+  const warn = ({ Warnings }: BackupRunObject): void => {
+    for (const warning of Warnings.filter((one) => !shown.has(one))) {
+      shown.add(warning);
+      context.err.write(`WARNING: ${warning}\n`);
+    }
+  };
+  // The user can still cancel a restore while it downloads.
+  runs.filter(({ Type }) => Type === 'restore').forEach(warn);
   if (flags.detach) return print(context, runs.map(({ ID }) => ID).join('\n'));
   if (context.isTerminal && !flags.quiet)
     print(context, 'Runs continue if you press Ctrl-C: see `swarmctl backup runs`.');
@@ -37,26 +52,31 @@ export async function awaitRuns(
   const kind: OperationKind<BackupRunObject> = {
     pathOf: ({ ID }) => runPath(ID),
     hasEnded: hasRunEnded,
-    progressOf: (run) => [`${runTitle(run)}: ${runStatus(run, context.isTerminal)}`],
+    progressOf: (run) => runProgress(run, context.isTerminal),
     resumeHint: (left) =>
       `Nothing was cancelled. On any manager: swarmctl backup wait ${left.map(({ ID }) => ID).join(' ')}`,
-    report: (run) => report(context, run, quiet),
+    report: (run) => {
+      report(context, run, quiet);
+      warn(run);
+    },
   };
-  for (const { Phase, Slots, Node, FinishedAt } of await follow(
-    context,
-    kind,
-    [first, ...others],
-    flags,
-  )) {
-    if (Phase !== 'completed') continue;
-    const resumption = {
-      slots: Slots,
-      nodeId: Node?.ID,
-      finishedAt: FinishedAt,
-      outcome: 'restored',
-    };
-    await waitUntilResumed(context, resumption, { quiet, timeout });
-  }
+  const ended = await follow(context, kind, [first, ...others], flags);
+  for (const line of batchFailure(ended)) context.err.write(`${line}\n`);
+  const restores = ended.filter(({ Type, Phase }) => Type === 'restore' && Phase === 'completed');
+  if (restores.length > 0)
+    await waitUntilResumed(context, resumptionOf(restores), { quiet, timeout });
+}
+
+/** `restores` are in the order that they ended. */
+function resumptionOf(restores: readonly BackupRunObject[]): Resumption {
+  const slots = new Map(restores.flatMap(({ Slots }) => Slots).map((one) => [slotName(one), one]));
+  const [nodeId, ...otherNodes] = new Set(restores.map(({ Node }) => Node?.ID));
+  return {
+    slots: [...slots.values()],
+    nodeId: otherNodes.length > 0 ? undefined : nodeId,
+    finishedAt: restores.at(-1)?.FinishedAt,
+    outcome: 'restored',
+  };
 }
 
 function report(context: Context, run: BackupRunObject, quiet: boolean): void {
@@ -65,5 +85,4 @@ function report(context: Context, run: BackupRunObject, quiet: boolean): void {
     context.err.write(`the ${runTitle(run)} ${outcome}\n`);
     context.exit.code = 1;
   } else if (!quiet) for (const line of runOutcome(run)) print(context, line);
-  for (const warning of run.Warnings) context.err.write(`WARNING: ${warning}\n`);
 }

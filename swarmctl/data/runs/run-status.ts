@@ -1,5 +1,5 @@
 import type { BackupRunObject, BackupRunType } from '../../../common/api/data/backups.ts';
-import { shortBackupId } from '../../../common/data/backups/text.ts';
+import { runTitle, shortBackupId, volumeNames } from '../../../common/data/backups/text.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { transferProgress } from '../../output/move-progress.ts';
 
@@ -19,6 +19,35 @@ export function backupSubject(volume: string): string {
 export function runStatus(run: BackupRunObject, isTerminal: boolean): string {
   const reason = run.Error ? `: ${run.Error.split('\n')[0]}` : '';
   return `${activity(run, isTerminal)}${reason}`;
+}
+
+export function runProgress(run: BackupRunObject, isTerminal: boolean): string[] {
+  const status = `${runTitle(run)}: ${runStatus(run, isTerminal)}`;
+  // A run that is installing cannot be cancelled.
+  if (!run.BatchID || !run.Error || run.Phase === 'installing') return [status];
+  return [
+    status,
+    `retrying, while the stack's other volumes wait; to give up: swarmctl backup cancel ${run.ID}`,
+  ];
+}
+
+/** The state of a stack's data after its restores have ended; empty if all completed. */
+export function batchFailure(ended: readonly BackupRunObject[]): string[] {
+  const batch = ended.filter(({ BatchID }) => BatchID && BatchID === ended[0]?.BatchID);
+  const left = batch.filter(({ Phase }) => Phase !== 'completed');
+  if (left.length === 0) return [];
+  if (left.length === batch.length)
+    return [`Not restored, and unchanged: ${[...new Set(left.flatMap(volumeNames))].join(', ')}.`];
+  const commands = left.flatMap(({ Volumes, Target }) =>
+    Volumes.map(
+      ({ Name, BackupID }) =>
+        `  swarmctl backup restore ${Name} --alone --target ${Target} --backup ${shortBackupId(BackupID)}`,
+    ),
+  );
+  return [
+    'The stack is only partly restored, so its volumes may not match. To restore the rest:',
+    ...commands,
+  ];
 }
 
 /** The result of a completed run. */
@@ -49,9 +78,11 @@ export function runOutcome(run: BackupRunObject): string[] {
 }
 
 function activity(
-  { Type, Phase, Bytes, TotalBytes, StateBackups }: BackupRunObject,
+  { Type, Phase, Bytes, TotalBytes, StateBackups, AwaitsBatch }: BackupRunObject,
   isTerminal: boolean,
 ): string {
+  if (AwaitsBatch)
+    return `${Phase === 'installing' ? 'installed' : 'downloaded'}, waiting for the stack's other volumes`;
   const counted = isTerminal && Bytes > 0 ? ` ${humanSize(Bytes)}` : '';
   const amount = TotalBytes > 0 ? ` ${transferProgress(Bytes, TotalBytes, isTerminal)}` : counted;
   switch (Phase) {

@@ -60,6 +60,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /backup-targets/{id}': ['admin', 'backup-target.remove'],
   // manager/data/backups/access.ts checks the stack of each volume, backup and run.
   'GET /stacks/{id}/backup-volumes': ['deploy', 'stack.list-backup-volumes'],
+  'POST /stacks/{id}/restore': ['deploy', 'stack.restore'],
   'GET /backups': ['deploy', 'backup.list', { anyStack: true }],
   'POST /backups/create': ['deploy', 'backup.create', { anyStack: true }],
   'POST /backups/remove': ['deploy', 'backup.remove', { anyStack: true }],

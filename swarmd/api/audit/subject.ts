@@ -139,6 +139,7 @@ function actionDetails({ action, body, query, response }: Exchange): unknown[] {
       return [query.get('path')];
     case 'backup.create':
     case 'backup.restore':
+    case 'stack.restore':
       return ['Target', 'Backup', 'As'].map((key) => labelled(key.toLowerCase(), at(body, key)));
     case 'backup-target.update':
       return [at(body, 'Credentials') && 'credentials', at(body, 'Cluster') && 'cluster policy'];

@@ -184,6 +184,13 @@ async function backUpVolume(lab: Lab, node: RecordingClient): Promise<void> {
   await node.must('GET /backup-targets');
   await node.must('GET /backup-targets/{nas}');
   await node.must('GET /stacks/{shop}/backup-volumes');
+  if (node.hasRoute('POST /stacks/:id/restore')) {
+    await node.must('POST /owners/set', { Kind: 'volume', Name: 'saved', Stack: 'archive' });
+    await complete('POST /backups/create', { Volume: 'saved' });
+    await node.must('POST /stacks/{archive}/restore', { DryRun: true });
+    const [run] = await node.must('POST /stacks/{archive}/restore', {});
+    await waitFor(node.api, `/backup-runs/${run.ID}`, /"Phase":"completed"/);
+  }
   if (node.hasRoute('GET /nodes/:id/logs')) {
     const { Swarm } = await node.must('GET /info');
     await node.must(`GET /nodes/{${Swarm.NodeID}}/logs?stdout=1&tail=1`);

@@ -63,7 +63,7 @@ export const OTHER_ROUTES = {
     '/backup-targets/:id/update',
   ],
   'store only the IDs that a target lists': ['/backups/remove'],
-  'store only a valid volume name': ['/backups/restore'],
+  'store only a valid volume name': ['/backups/restore', '/stacks/:id/restore'],
   'could agree to the terms of an ACME directory; test/unit/swarmd/api/route-config.test.ts has its extreme values':
     ['/routes/config'],
   'are refused in a swarm, and would contact the mutated address': [

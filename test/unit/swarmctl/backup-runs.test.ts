@@ -84,6 +84,68 @@ const resuming = (Replicas: number, ...polls: object[][]) => ({
   'GET /findings': { json: { stableAfterMs: 0, findings: [CRASH_LOOP] } },
 });
 
+const STACK_RESTORE = 'POST /stacks/shop/restore';
+const ofBatch = { ...restored, BatchID: 'r1', Slots: [], Warnings: ['secret pw changed'] };
+const files = { ...ofBatch, ID: 'r2', Volumes: [{ Name: 'files', BackupID: 'abcdef0123' }] };
+const stackRestore = (...json: object[]) => ({
+  [STACK_RESTORE]: inTurn({ json: { ...plan.json, Warnings: ofBatch.Warnings } }, { json }),
+});
+
+testCases('backup restore --stack', [
+  ...Object.entries({
+    '-y': /either a volume or --stack/,
+    'db --stack shop': /either a volume or --stack/,
+    '--stack=': /--stack is empty/,
+    '--stack a --stack b': /one stack at a time/,
+    '--stack shop --as copy': /--as applies to one volume/,
+    '--stack shop --alone': /--alone applies to one volume/,
+    '--stack shop --node a': /--node applies to one volume/,
+    'db --exclude wal': /--exclude requires --stack/,
+  }).map(([line, stderr]) => ({ args: backup(`restore ${line}`), asked: [], stderr, code: 1 })),
+  {
+    args: backup('restore --stack shop -y -d'),
+    routes: {
+      [STACK_RESTORE]: ({ body }) => {
+        const { DryRun, Pinned } = JSON.parse(`${body}`);
+        return DryRun ? plan : { json: [{ ...ofBatch, ID: `from ${Pinned}` }, files] };
+      },
+    },
+    stdout: [`from ${stored.ID}`, 'r2'],
+    stderr: ['WARNING: secret pw changed'],
+  },
+  {
+    args: backup('restore db -y -d'),
+    routes: { [RESTORE]: { json: ofBatch } },
+    stdout: ['r1'],
+    stderr: ['WARNING: secret pw changed'],
+  },
+  {
+    args: backup('restore --stack shop -y -q'),
+    routes: stackRestore(
+      { ...ofBatch, Phase: 'failed', Error: 'full' },
+      { ...files, Phase: 'cancelled' },
+    ),
+    stderr: /db failed: full\n.*\nNot restored, and unchanged: db, files/,
+    code: 1,
+  },
+  {
+    args: backup('restore --stack shop -y'),
+    routes: {
+      ...stackRestore(ofBatch, { ...files, Phase: 'stopping', Error: 'full' }),
+      'GET /backup-runs/r2': { json: { ...files, Phase: 'cancelled' } },
+    },
+    stdout: /db with backup 01234567 .*to give up: swarmctl backup cancel r2/s,
+    stderr: /partly restored.*\n.*restore files --alone --target nas --backup abcdef01/,
+    code: 1,
+  },
+  {
+    args: backup('restore --stack shop'),
+    routes: { [STACK_RESTORE]: refusal(404, 'page not found') },
+    stderr: /requires swarm-ts 0.5.0/,
+    code: 1,
+  },
+]);
+
 testCases('backup runs', [
   {
     args: backup('run --stack shop'),

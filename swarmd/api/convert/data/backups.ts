@@ -112,6 +112,8 @@ export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
     Node: run.nodeId ? { ID: run.nodeId, Name: nodeName(tx, run.nodeId) } : undefined,
     Stack: run.stack,
     Slots: slotsUsing(tx, restored, run.nodeId),
+    BatchID: run.batchId,
+    AwaitsBatch: run.finishedAt ? undefined : run.isAtBarrier,
     Scheduled: run.isScheduled,
     Bytes: run.bytes,
     TotalBytes: run.totalBytes,

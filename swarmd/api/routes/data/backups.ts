@@ -10,25 +10,37 @@ import {
   backupVolumesOf,
   callTarget,
   chooseTarget,
+  type Listing,
   maySeeBackup,
   nameOf,
   planRemoval,
   planRestore,
+  planStackRestore,
+  type ReadTx,
   type RepositoryKind,
   resolveLiveNode,
+  runsOfBatch,
+  stackTargets,
   validateRemoval,
   validateRestore,
 } from '../../../../manager/index.ts';
 import type {
+  BackupRun,
   BackupTargetSpec,
   StartRemovalRequest,
   StartRestoreRequest,
+  StartStackRestoreRequest,
 } from '../../../../proto/gen/swarm/backups.ts';
 import { restrictedAccess } from '../../access/access.ts';
 import { annotate } from '../../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../../components.ts';
 import { controlFor } from '../../control.ts';
-import { backupConverter, slotsUsing, withRecords } from '../../convert/data/backups.ts';
+import {
+  backupConverter,
+  backupRunToApi,
+  slotsUsing,
+  withRecords,
+} from '../../convert/data/backups.ts';
 import { requireManager } from '../../guards.ts';
 import { readJson } from '../../http/json-body.ts';
 import type { ById } from '../../http/params.ts';
@@ -38,6 +50,7 @@ import { clusterOf } from '../../lookup.ts';
 import { runResponse } from './backup-runs.ts';
 
 const RESTORE_FIELDS = ['Volume', 'Target', 'Backup', 'As', 'Node', 'Alone', 'DryRun'];
+const STACK_RESTORE_FIELDS = ['Target', 'Backup', 'Exclude', 'Pinned', 'DryRun'];
 const REMOVAL_FIELDS = ['Target', 'IDs', 'Force', 'DryRun'];
 
 /** The backups in the targets' repositories. */
@@ -78,6 +91,27 @@ export const backupRoutes: RouteGroup = (app, components) => {
     if (json.boolean('DryRun')) return previewRestore(components, reply, wanted);
     const run = await controlFor(manager, request).startRestore(wanted);
     return reply.code(201).send(await runResponse(manager, request, run));
+  });
+
+  app.post<ById>('/stacks/:id/restore', async (request, reply) => {
+    const manager = requireManager(node);
+    const json = await readJson(request);
+    requireKnown(json.names, STACK_RESTORE_FIELDS);
+    const wanted = {
+      stack: request.params.id,
+      target: json.string('Target'),
+      backupId: json.string('Backup'),
+      excluded: json.strings('Exclude'),
+      pinnedIds: json.strings('Pinned'),
+    };
+    // The admins' volumes have the empty name as their stack.
+    if (!wanted.stack) throw invalid('the name of the stack is empty');
+    if (json.boolean('DryRun')) return previewStackRestore(components, reply, wanted);
+    const { runId } = await controlFor(manager, request).startStackRestore(wanted);
+    const runs = await manager.read((tx) =>
+      runsOfBatch(tx, runId).map((run) => backupRunToApi(tx, run)),
+    );
+    return reply.code(201).send(runs);
   });
 
   app.post('/backups/remove', async (request, reply) => {
@@ -134,16 +168,50 @@ async function previewRestore(
   validateRestore(wanted);
   const caller = restrictedAccess(reply.request)?.caller;
   const { target, backups } = await readRepositories(components, reply, wanted, ['volumes']);
-  return requireManager(components.node).read((tx) => {
-    const { volumes, warnings } = planRestore(tx, { ...wanted, target }, backups, caller);
-    const chosen = volumes.flatMap(({ backupId }) => backups.filter(({ id }) => id === backupId));
-    const names = volumes.map(({ name }) => name);
-    return {
-      Backups: chosen.map(backupConverter(backups, target, clusterOf(tx).id)),
-      Slots: slotsUsing(tx, names, ''),
-      Warnings: warnings,
-    };
-  });
+  return requireManager(components.node).read((tx) =>
+    restorePlanOf(
+      tx,
+      [planRestore(tx, { ...wanted, target }, backups, caller)],
+      [{ target, backups }],
+    ),
+  );
+}
+
+async function previewStackRestore(
+  components: ApiComponents,
+  reply: FastifyReply,
+  wanted: StartStackRestoreRequest,
+): Promise<RestorePlan> {
+  const manager = requireManager(components.node);
+  const caller = restrictedAccess(reply.request)?.caller;
+  const targets = await manager.read((tx) => stackTargets(tx, wanted));
+  const listings = await Promise.all(
+    targets.map(({ spec }) =>
+      readRepositories(components, reply, { target: nameOf(spec) }, ['volumes']),
+    ),
+  );
+  return manager.read((tx) =>
+    restorePlanOf(tx, planStackRestore(tx, wanted, listings, caller), listings),
+  );
+}
+
+function restorePlanOf(
+  tx: ReadTx,
+  runs: readonly BackupRun[],
+  listings: readonly Listing[],
+): RestorePlan {
+  const Backups = listings.flatMap(({ target, backups }) =>
+    runs
+      .flatMap((run) => (run.target === target ? run.volumes : []))
+      .flatMap(({ backupId }) => backups.filter(({ id }) => id === backupId))
+      .map(backupConverter(backups, target, clusterOf(tx).id)),
+  );
+  const names = runs.flatMap(({ volumes }) => volumes.map(({ name }) => name));
+  return {
+    Backups,
+    Slots: slotsUsing(tx, names, ''),
+    Warnings: [...new Set(runs.flatMap(({ warnings }) => warnings))],
+  };
 }
 
 async function previewRemoval(

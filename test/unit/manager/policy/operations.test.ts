@@ -33,6 +33,7 @@ const LEVEL_3_OPERATIONS = [
   'probeSite',
   'startBackup',
   'startRestore',
+  'startStackRestore',
   'startRemoval',
   'cancelBackupRun',
   'promoteVolume',

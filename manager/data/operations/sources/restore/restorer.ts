@@ -1,6 +1,7 @@
 import { type BackupRun, BackupRun_Type as Type } from '../../../../../proto/gen/swarm/backups.ts';
 import { keysFor } from '../../../../controller/controller.ts';
 import { byLastWrite } from '../../../../model/meta.ts';
+import { isAheadOfPeers } from '../../../backups/batch.ts';
 import { runsAffectedBy } from '../../../backups/queue.ts';
 import { pendingRuns } from '../../../backups/records.ts';
 import type { RunComponents } from '../../../backups/run-session.ts';
@@ -25,7 +26,8 @@ function storedRestores(components: RunComponents): StoredOperations<BackupRun> 
     name: 'volume-restores',
     initialKeys: (tx) => keysOf(pendingRuns(tx)),
     keysOf: (change, tx) => keysOf(runsAffectedBy(change, tx)),
-    assess: (tx, run) => lostNodeError(tx, run) ?? 'run',
+    assess: (tx, run) =>
+      lostNodeError(tx, run) ?? (run.isAtBarrier && isAheadOfPeers(tx, run) ? 'wait' : 'run'),
     open: (init) => new BackupSource(new RunSession(components, init)),
     leftovers: {
       nodeIds: ({ stagedOn }) => stagedOn,

@@ -7,6 +7,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { isDown } from '../../../../model/nodes/nodes.ts';
 import type { ReadTx } from '../../../../store/types.ts';
+import { mayPeerBeInstalled, peersOf } from '../../../backups/batch.ts';
 import { damageIn, recordDamage } from '../../../backups/damage.ts';
 import { copiesOfRun } from '../../../backups/records.ts';
 import type { RunSession } from '../../../backups/run-session.ts';
@@ -37,10 +38,11 @@ const STEPS: Partial<Record<Phase, Step>> = {
 /** Backups on a target. What differs is that any node can be the destination, so a lost one is replaced. */
 export class BackupSource implements Source {
   readonly #session: RunSession;
-  #kept: readonly string[] = [];
+  #kept: readonly string[];
 
   constructor(session: RunSession) {
     this.#session = session;
+    this.#kept = session.record.volumes.map(({ keptAs }) => keptAs);
   }
 
   get step(): Step | undefined {
@@ -52,6 +54,7 @@ export class BackupSource implements Source {
   }
 
   async stage(): Promise<void> {
+    if (this.#run.isAtBarrier) return;
     const session = this.#session;
     const lacking: string[] = [];
     for (;;) {
@@ -71,8 +74,10 @@ export class BackupSource implements Source {
     return this.#session.write(holdWriters);
   }
 
-  stoppedCopies(): Copy[] {
-    return copiesOfRun(this.#run);
+  stoppedCopies(tx: ReadTx): Copy[] {
+    // The batch stops as a whole, except for a peer that had to start over.
+    const peers = peersOf(tx, this.#run).filter(({ phase }) => phase >= this.#run.phase);
+    return [this.#run, ...peers].flatMap(copiesOfRun);
   }
 
   async seal(): Promise<void> {
@@ -82,6 +87,7 @@ export class BackupSource implements Source {
   }
 
   async install(): Promise<void> {
+    if (this.#run.isAtBarrier) return;
     const swap = () =>
       this.#callNode((_, { signal }) =>
         this.#session.executor.install(restoreJob(this.#run), signal),
@@ -110,7 +116,10 @@ export class BackupSource implements Source {
       const damage = damageIn(tx, cause);
       // A verification of the structure alone passes such damage.
       if (damage.foundDamage) recordDamage(tx, { ...run, ...damage, readsData: true }, error, now);
-      if (run.phase === Phase.INSTALLING && !tx.get('node', run.nodeId))
+      const mustComplete =
+        run.phase === Phase.INSTALLING ||
+        (run.phase === Phase.STOPPING && mayPeerBeInstalled(tx, run));
+      if (mustComplete && !tx.get('node', run.nodeId))
         return requeue(tx, { ...run, requestedNodeId: '' });
       const installingOn = run.installingOn.filter((id) => !isUntouched || id !== run.nodeId);
       failRestore(tx, { ...run, installingOn }, error, now);

@@ -21,6 +21,7 @@ import { claimName } from '../../../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
 import { stackOfCopy } from '../../../backups/access.ts';
+import { isAheadOfPeers, mayPeerBeInstalled, peersOf } from '../../../backups/batch.ts';
 import type { RestoreJob } from '../../../backups/executor.ts';
 import { mayStart } from '../../../backups/queue.ts';
 import { copiesOfRun, endRun, namesOf } from '../../../backups/records.ts';
@@ -76,12 +77,22 @@ function isRecoveryObsolete(tx: ReadTx, run: BackupRun): boolean {
   return run.isRecovery && !mayBeHalfInstalled(run) && run.volumes.every(isSettled);
 }
 
-/** Stops the writers. Starts over instead if the placement no longer holds. */
+/** Stops the writers once the whole batch is staged. A run whose placement no longer holds starts over. */
 export function holdWriters(tx: WriteTx, run: BackupRun): void {
-  if (isMisplaced(tx, run) || isRecoveryObsolete(tx, run)) {
-    requeue(tx, run);
-    return;
-  }
+  const peers = peersOf(tx, run).filter((one) => one.phase === run.phase && one.isAtBarrier);
+  const staged = [run, ...peers];
+  const outdated = staged.filter((one) => isMisplaced(tx, one) || isRecoveryObsolete(tx, one));
+  for (const one of outdated) requeue(tx, one);
+  if (outdated.includes(run)) return;
+  if (isAheadOfPeers(tx, run)) waitAtBarrier(tx, run);
+  else for (const one of staged) takeHolds(tx, one);
+}
+
+function waitAtBarrier(tx: WriteTx, run: BackupRun): void {
+  tx.update('backupRun', { ...run, isAtBarrier: true, bytes: run.totalBytes, error: '' });
+}
+
+function takeHolds(tx: WriteTx, run: BackupRun): void {
   requireSameOwners(tx, run);
   for (const copy of copiesOfRun(run))
     createHold(tx, {
@@ -93,6 +104,7 @@ export function holdWriters(tx: WriteTx, run: BackupRun): void {
   tx.update('backupRun', {
     ...withHomes(tx, run),
     phase: Phase.STOPPING,
+    isAtBarrier: undefined,
     bytes: run.totalBytes,
     error: '',
   });
@@ -127,7 +139,7 @@ export function isInstallReported(tx: ReadTx, run: BackupRun): boolean {
   );
 }
 
-/** The commit point: the restored copies become the slots' data, and the tasks may start. */
+/** The commit point, once the whole batch is installed: the restored copies become the slots' data, and the tasks may start. */
 export function completeRestore(
   tx: WriteTx,
   run: BackupRun,
@@ -138,6 +150,10 @@ export function completeRestore(
     const keptAs = keptName(volume.name, jobId(run));
     return { ...volume, keptAs: kept.includes(keptAs) ? keptAs : '' };
   });
+  if (isAheadOfPeers(tx, run)) {
+    waitAtBarrier(tx, { ...run, volumes });
+    return;
+  }
   const warnings = [...run.warnings];
   for (const volume of volumes) {
     const copy = { volume: volume.name, nodeId: run.nodeId };
@@ -155,15 +171,28 @@ export function completeRestore(
 export function failRestore(tx: WriteTx, run: BackupRun, error: string, now: number): void {
   const retried = { ...run, error, failures: run.failures + 1 };
   if (run.installingOn.includes(run.nodeId)) tx.update('backupRun', retried);
-  else if (!run.isRecovery && !mayBeHalfInstalled(run) && !wouldStartEmpty(tx, run))
-    endRun(tx, run, { phase: Phase.FAILED, error }, now);
+  else if (mayFail(tx, run)) endRun(tx, run, { phase: Phase.FAILED, error }, now);
+  // The holds stay, or these tasks would run without the rest of their stack.
+  else if (run.batchId && run.phase >= Phase.STOPPING && tx.get('node', run.nodeId))
+    tx.update('backupRun', { ...retried, phase: Phase.STOPPING });
   else if (run.phase !== Phase.QUEUED) requeue(tx, retried);
   else if (run.error !== error) tx.update('backupRun', { ...run, error });
 }
 
 export function requeue(tx: WriteTx, run: BackupRun): void {
   for (const copy of copiesOfRun(run)) releaseHold(tx, copy, run.id);
-  tx.update('backupRun', { ...run, phase: Phase.QUEUED, nodeId: '', bytes: 0 });
+  tx.update('backupRun', {
+    ...run,
+    phase: Phase.QUEUED,
+    nodeId: '',
+    bytes: 0,
+    isAtBarrier: undefined,
+  });
+}
+
+function mayFail(tx: ReadTx, run: BackupRun): boolean {
+  if (run.isRecovery || mayBeHalfInstalled(run) || mayPeerBeInstalled(tx, run)) return false;
+  return ![run, ...peersOf(tx, run)].some((one) => wouldStartEmpty(tx, one));
 }
 
 /** A claim makes its slots wait by itself. Without one, only the run does. */
