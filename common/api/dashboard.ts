@@ -6,6 +6,7 @@ import type { VolumeMoveObject } from './data/volume-move.ts';
 import type { VolumeProtectionObject } from './data/volume-policies.ts';
 import type { EndpointPort } from './docker/objects.ts';
 import type { Diagnosis } from './health/findings.ts';
+import type { SlotProgress } from './health/outcome.ts';
 import type { StackObject } from './stacks/stack.ts';
 import type { JobObject } from './workloads/jobs.ts';
 
@@ -80,6 +81,7 @@ export interface ServiceRow {
   readonly running: number;
   readonly desired: number;
   readonly completed: number;
+  readonly progress: SlotProgress;
   /** Running tasks that have the current spec. */
   readonly upToDate: number;
   /** `state` is the API's `UpdateStatus.State`. */

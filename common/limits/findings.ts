@@ -1,8 +1,10 @@
 import type { LimitTable } from './limit.ts';
 
-/** `swarmctl why` and `GET /findings`. */
+/** `swarmctl why`, `GET /findings` and `GET /outcome`. */
 export const FINDING_LIMITS = {
   findings: { subject: 'findings in one response; the least severe are omitted', max: 200 },
+  outcomeServices: { subject: 'services and slots that `GET /outcome` names', max: 100 },
+  outcomeWarnings: { subject: 'warnings in the outcome of a service', max: 20 },
   unreachablePeers: {
     subject: 'nodes that a node probes at a time, and reports as unreachable',
     max: 4,

@@ -1,7 +1,7 @@
 // Findings: what is wrong, why, and the action that helps.
 import { useState } from 'preact/hooks';
 import type { ServiceRow } from '../../common/api/dashboard.ts';
-import type { Diagnosis, Finding, FindingKind } from '../../common/api/health/findings.ts';
+import type { Diagnosis, Finding, FindingAction } from '../../common/api/health/findings.ts';
 import { Activate } from '../actions/nodes.tsx';
 import { Promote, Restart, RollBack, RunNow, Scale } from '../actions/services.tsx';
 import { filterRows, pageOf } from '../state/paging.ts';
@@ -17,28 +17,12 @@ import { useResource } from '../ui/requests.ts';
 const FINDINGS_PER_PAGE = 5;
 const LOG_LINES = 5;
 
-const REMEDIES: Partial<Record<FindingKind, readonly (typeof RollBack)[]>> = {
-  'crash-loop': [RollBack],
-  'task-failed': [RollBack],
-  'task-rejected': [RollBack],
-  'oom-killed': [RollBack],
-  unhealthy: [RollBack],
-  'awaiting-port': [RollBack],
-  'listen-timeout': [RollBack],
-  'bad-responses': [RollBack],
-  'not-listening': [RollBack],
-  'port-closed': [Restart],
-  'task-paused': [Restart],
-  'no-replicas': [Scale],
-  'canary-awaiting-promotion': [Promote, RollBack],
-  'autoscale-at-max': [Scale],
-  'update-paused': [RollBack],
-  unschedulable: [RollBack, Scale],
-  'restarts-exhausted': [RollBack, Restart],
-  'task-stopped': [Restart],
-  'job-failed': [RunNow],
-  'cron-run-failed': [RunNow],
-  'cron-run-skipped': [RunNow],
+const BUTTONS: Readonly<Record<FindingAction, typeof RollBack>> = {
+  rollback: RollBack,
+  restart: Restart,
+  scale: Scale,
+  promote: Promote,
+  run: RunNow,
 };
 
 export function Findings({ findings }: { findings: readonly Finding[] }) {
@@ -72,7 +56,7 @@ export function FindingsOf({ id }: { id: string }) {
 }
 
 function FindingCard({ finding }: { finding: Finding }) {
-  const { object, kind, since, summary, details, advice, task } = finding;
+  const { object, actions, since, summary, details, advice, task } = finding;
   const { tables } = useSwarm();
   const [service, node] = [tables.services.get(object.id), tables.nodes.get(object.id)];
   const status = findingStatus(finding);
@@ -109,7 +93,10 @@ function FindingCard({ finding }: { finding: Finding }) {
       {service && hasLogs && <LastLines service={service} finding={finding} />}
       {advice && <p>{advice}</p>}
       <div class="toolbar">
-        {service && REMEDIES[kind]?.map((Remedy, i) => <Remedy key={i} service={service} />)}
+        {service &&
+          actions
+            ?.map((action) => BUTTONS[action])
+            .map((Button, i) => <Button key={i} service={service} />)}
         {node && <Activate node={node} />}
         {service && hasLogs && (
           <a class="button" href={href('services', service.name, 'logs')}>

@@ -2,7 +2,7 @@
 
 import { plural } from '../state/format.ts';
 import { href } from '../state/route.ts';
-import { SEVERITY_TONES } from '../state/status.ts';
+import { SEVERITY_TONES, type Tone, taskCounts, tasksTone } from '../state/status.ts';
 import { Banner, EmptyCard, PageHeader } from '../ui/basics.tsx';
 import { UsageCharts } from '../ui/charts.tsx';
 import { useSwarm } from '../ui/context.ts';
@@ -39,7 +39,6 @@ function Summary() {
   const nodes = swarm.tables.nodes.values();
   const managers = nodes.filter(({ manager }) => manager);
   const services = swarm.longRunningServices();
-  const sum = (field: 'running' | 'desired') => services.reduce((all, one) => all + one[field], 0);
   return (
     <>
       <div class="tiles">
@@ -60,13 +59,18 @@ function Summary() {
           label="Services fully up"
           count={
             services.filter(
-              ({ id, running, desired }) =>
-                running >= desired && swarm.healthOf(id).verdict !== 'failing',
+              ({ id, progress }) =>
+                progress !== 'converging' && swarm.healthOf(id).verdict !== 'failing',
             ).length
           }
           of={services.length}
         />
-        <Tile section="services" label="Tasks running" count={sum('running')} of={sum('desired')} />
+        <Tile
+          section="services"
+          label="Tasks running"
+          {...taskCounts(services)}
+          tone={tasksTone(services)}
+        />
       </div>
       {swarm.tables.services.size === 0 && (
         <EmptyCard
@@ -86,10 +90,10 @@ function Summary() {
   );
 }
 
-function Tile(props: { section: string; label: string; count: number; of: number }) {
-  const { section, label, count, of } = props;
+function Tile(props: { section: string; label: string; count: number; of: number; tone?: Tone }) {
+  const { section, label, count, of, tone = count < of ? 'warn' : 'ok' } = props;
   return (
-    <a class={`card padded tile ${count < of ? 'tone-warn' : ''}`} href={href(section)}>
+    <a class={`card padded tile ${tone === 'warn' ? 'tone-warn' : ''}`} href={href(section)}>
       <span class="muted">{label}</span>
       <strong>
         {count.toLocaleString('en')} / {of.toLocaleString('en')}

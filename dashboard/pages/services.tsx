@@ -2,7 +2,7 @@ import type { ServiceRow } from '../../common/api/dashboard.ts';
 import { spacedBinarySize } from '../../common/formats/units.ts';
 import { portText, withoutDigest } from '../state/format.ts';
 import { href, NEW_SERVICE } from '../state/route.ts';
-import { isRollingOut, serviceStatus } from '../state/status.ts';
+import { isRollingOut, serviceStatus, tasksTone } from '../state/status.ts';
 import { Badge, Empty, Lines, NameLink, PageHeader, Time, Wrapped } from '../ui/basics.tsx';
 import { Meter } from '../ui/charts.tsx';
 import { useMayCreate, useSwarm } from '../ui/context.ts';
@@ -91,14 +91,15 @@ export function Endpoints({ id }: { id: string }) {
   return <Lines items={[...links, ...published]} />;
 }
 
-/** Running replicas, or the updated ones during a rollout. */
+/** Running and completed replicas, or the updated ones during a rollout. */
 export function Replicas({ service }: { service: ServiceRow }) {
-  const { running, desired, upToDate } = service;
+  const { running, completed, desired, upToDate, progress } = service;
   if (isRollingOut(service)) {
     return (
       <Meter fraction={upToDate / desired} tone="busy" label={`${upToDate}/${desired} updated`} />
     );
   }
-  const tone = running < desired ? 'warn' : 'ok';
-  return <Meter fraction={running / desired} tone={tone} label={`${running}/${desired}`} />;
+  const done = service.isStopped ? running : running + completed;
+  const label = `${done}/${desired}${progress === 'completed' ? ' completed' : ''}`;
+  return <Meter fraction={done / desired} tone={tasksTone([service])} label={label} />;
 }

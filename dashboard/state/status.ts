@@ -121,7 +121,7 @@ export function rolloutStatus(service: ServiceRow): Status | undefined {
 }
 
 export function serviceStatus(service: ServiceRow, health: Health): Status {
-  const { running, desired, update, canary } = service;
+  const { progress, update, canary } = service;
   const problem = problemStatus(health);
   if (problem) return problem;
   if (service.isStopped) return stateStatus('stopped');
@@ -133,11 +133,26 @@ export function serviceStatus(service: ServiceRow, health: Health): Status {
   if (isRollingOut(service)) {
     return { tone: 'busy', label: update?.state === 'updating' ? 'updating' : 'rolling back' };
   }
-  if (desired === 0) return { tone: 'idle', label: 'no replicas' };
+  if (progress === 'completed') return stateStatus('completed');
+  // A global service keeps its tasks on paused nodes.
+  if (progress === 'idle' && service.running === 0) return { tone: 'idle', label: 'no replicas' };
   // Rows arrive sooner than verdicts.
-  return running < desired || health.findings[0]?.serving === false
+  return progress === 'converging' || health.findings[0]?.serving === false
     ? { tone: 'busy', label: 'starting' }
     : { tone: 'ok', label: 'healthy' };
+}
+
+/** For a count of the services' tasks. */
+export function tasksTone(services: readonly ServiceRow[]): Tone {
+  return services.some(({ progress }) => progress === 'converging') ? 'warn' : 'ok';
+}
+
+/** The running tasks of the services, out of those that have not completed. */
+export function taskCounts(services: readonly ServiceRow[]): { count: number; of: number } {
+  return {
+    count: services.reduce((sum, { running }) => sum + running, 0),
+    of: services.reduce((sum, { desired, completed }) => sum + Math.max(0, desired - completed), 0),
+  };
 }
 
 /** The verdict. While nothing is wrong, a rollout or a stop says more. */

@@ -3,16 +3,16 @@
 import { isRouted, routedPortsOf, usesIngress } from '../../common/edge/routed-ports.ts';
 import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { TaskState } from '../../proto/gen/swarm/types.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
 import { unreachablePeersOf } from './nodes/unreachable-peers.ts';
+import { completedSlots } from './services/completed.ts';
 import { isOld } from './services/dirty.ts';
 import { isJob, replicasOf } from './specs/modes.ts';
 import { nameOf } from './specs/specs.ts';
-import { byAge, isRunnable, isRunning, stateOf } from './tasks/tasks.ts';
+import { byAge, isRunnable, isRunning } from './tasks/tasks.ts';
 
 /** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
 export type FaultKind =
@@ -44,7 +44,12 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
   const tasks = new Set<Task>();
   const faults: Fault[] = [];
   const all = tx.find('task', { serviceId: service.id });
-  if (isJob(service) || service.stopped || replicasOf(service.spec) === 0 || hasCompleted(all)) {
+  if (
+    isJob(service) ||
+    service.stopped ||
+    replicasOf(service.spec) === 0 ||
+    hasCompleted(service, all)
+  ) {
     return { serves: undefined, tasks, faults };
   }
   let dropsPackets = false;
@@ -109,9 +114,8 @@ function pathFault(tx: ReadTx, task: Task): FaultKind | undefined {
   return isCutOff ? 'overlay-unreachable' : undefined;
 }
 
-function hasCompleted(tasks: readonly Task[]): boolean {
-  const last = tasks.some(isRunnable) ? undefined : tasks.toSorted(byAge).at(-1);
-  return last !== undefined && stateOf(last) === TaskState.COMPLETE;
+function hasCompleted(service: Service, tasks: readonly Task[]): boolean {
+  return !tasks.some(isRunnable) && completedSlots(service, tasks) > 0;
 }
 
 export function startAdvice(service: Service): string {

@@ -41,6 +41,7 @@ import { volumePromotionRoutes } from './routes/data/volume-promotions.ts';
 import { volumeRoutes } from './routes/data/volumes.ts';
 import { alertRoutes } from './routes/health/alerts.ts';
 import { findingRoutes } from './routes/health/findings.ts';
+import { outcomeRoutes } from './routes/health/outcome.ts';
 import { siteCheckRoutes } from './routes/health/site.ts';
 import { buildRoutes } from './routes/images/build.ts';
 import { distributionRoutes } from './routes/images/distribution.ts';
@@ -90,6 +91,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   taskRoutes,
   findingRoutes,
   siteCheckRoutes,
+  outcomeRoutes,
   alertRoutes,
   backupTargetRoutes,
   backupRoutes,

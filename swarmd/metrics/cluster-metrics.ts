@@ -145,8 +145,10 @@ export class ClusterMetrics {
     } else if (service.jobStatus) {
       add('swarm_job_failed', labels, jobOutcome(tx, service).state === 'failed' ? 1 : 0);
     } else {
-      const { DesiredTasks, RunningTasks } = countTasks(tx, service);
-      add('swarm_service_replicas_desired', labels, DesiredTasks);
+      const { DesiredTasks, RunningTasks, CompletedTasks } = countTasks(tx, service);
+      // A replica that has completed is not meant to run, and must not fire an alert.
+      const completed = service.spec?.mode?.$case === 'replicated' ? CompletedTasks : 0;
+      add('swarm_service_replicas_desired', labels, Math.max(0, DesiredTasks - completed));
       add('swarm_service_replicas_running', labels, RunningTasks);
       add('swarm_service_update_state', { ...labels, state: updateStateOf(service) || 'none' }, 1);
       collectPolicies(service, labels, add);

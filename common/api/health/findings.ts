@@ -145,12 +145,30 @@ export const SERVING_FAULTS: readonly FindingKind[] = [
   'conntrack-full',
 ];
 
+/** The kinds that say that a task's process has failed. */
+export const CRASHES: readonly FindingKind[] = [
+  'task-failed',
+  'crash-loop',
+  'oom-killed',
+  'unhealthy',
+];
+
+/** The kinds that say what is wrong with the last update. */
+export const UPDATE_FAULTS: readonly FindingKind[] = [
+  'release-failing',
+  'update-paused',
+  'update-rolled-back',
+];
+
 /** Most severe first. An error does not end by itself; a warning may; info is intended or transient. */
 export const SEVERITIES = ['error', 'warning', 'info'] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
 /** Where the remedy lies. */
 export type Culprit = 'application' | 'spec' | 'platform';
+
+/** An operation on a service that needs no edit of its spec. */
+export type FindingAction = 'rollback' | 'restart' | 'scale' | 'promote' | 'run';
 
 /** docs/reference/findings.md defines each. */
 export type Verdict = 'healthy' | 'idle' | 'changing' | 'degraded' | 'unknown' | 'failing';
@@ -188,6 +206,8 @@ export interface Finding extends Advice {
   readonly serving?: boolean;
   /** Absent before 0.4.0. */
   readonly culprit?: Culprit;
+  /** Those that may help, which the dashboard offers as buttons. Absent before 0.5.0. */
+  readonly actions?: readonly FindingAction[];
   /** For a task's problem: how long it may last before commands stop waiting, and an outage alerts. */
   readonly graceMs?: number;
   /** RFC 3339; absent if the store does not record it. */

@@ -46,15 +46,17 @@ function Summary({ stack }: { stack: StackObject }) {
     ({ object }) =>
       (object.type === 'stack' ? object.name : services.get(object.id)?.stack) === stack.Name,
   );
-  const isExplained = findings.some(({ kind }) => kind === 'deploy-failed');
+  const isExplained = findings.some(({ object }) => object.type === 'stack');
   // `State` is the progress of the last deploy; the service may have failed since.
   const statusOf = ({ ID = '', State }: StackServiceStatus) => {
     const [service, job, health] = [services.get(ID), jobs.get(ID), swarm.healthOf(ID)];
     if (State !== 'ready' || !service) return problemStatus(health) ?? stateStatus(State);
     return job ? (problemStatus(health) ?? jobStatus(job)) : serviceStatus(service, health);
   };
-  const tasksOf = ({ ID = '', UpToDate, Desired }: StackServiceStatus) =>
-    !jobs.get(ID) && <Progress count={UpToDate} of={Desired} />;
+  const tasksOf = (one: StackServiceStatus) =>
+    !jobs.get(one.ID ?? '') && (
+      <Progress count={one.UpToDate} of={one.Desired} tone={statusOf(one).tone} />
+    );
   return (
     <>
       {stack.Message && !isExplained && <Banner tone="warn">{stack.Message}</Banner>}

@@ -1,6 +1,6 @@
 import type { StackObject } from '../../../common/api/stacks/stack.ts';
 import { href } from '../../state/route.ts';
-import { stackStatus } from '../../state/status.ts';
+import { stackStatus, type Tone, taskCounts, tasksTone } from '../../state/status.ts';
 import { Badge, Empty, NameLink, PageHeader, Time } from '../../ui/basics.tsx';
 import { Meter } from '../../ui/charts.tsx';
 import { useSwarm } from '../../ui/context.ts';
@@ -22,8 +22,7 @@ export function StackList({ title }: { title?: string }) {
   const rank = (stack: StackObject) => ['warn', 'bad'].indexOf(statusOf(stack).tone);
   const tasksOf = ({ Name }: StackObject) => {
     const own = services.where('stack', Name).filter(({ mode }) => !mode.endsWith('job'));
-    const running = own.reduce((sum, service) => sum + service.running, 0);
-    return <Progress count={running} of={own.reduce((sum, service) => sum + service.desired, 0)} />;
+    return <Progress {...taskCounts(own)} tone={tasksTone(own)} />;
   };
   return (
     <List
@@ -58,6 +57,6 @@ function revisionOf({ Revision, State }: StackObject): string {
   return State === 'failed' ? `${Revision} (failed)` : `${Revision}`;
 }
 
-export function Progress({ count, of }: { count: number; of: number }) {
-  return <Meter fraction={count / of} tone={count < of ? 'warn' : 'ok'} label={`${count}/${of}`} />;
+export function Progress({ count, of, tone }: { count: number; of: number; tone: Tone }) {
+  return <Meter fraction={count / of} tone={tone} label={`${count}/${of}`} />;
 }

@@ -29,5 +29,6 @@ export interface Examination
 export function toFinding(condition: Condition): Finding {
   const { downSlots, stopsService, isCrashLoop, isMuted, alertSummary, isUrgent, ...finding } =
     condition;
-  return { culprit: KINDS[finding.kind].culprit, ...finding };
+  const { culprit, actions } = KINDS[finding.kind];
+  return { culprit, ...(actions && { actions }), ...finding };
 }

@@ -20,6 +20,7 @@ import {
 import { awaitsProbe, isUnproven, judgesResponses, probeLimits } from '../routes/response-check.ts';
 import { awakeMin, isSleeping } from '../services/autoscale.ts';
 import { activeCanary, rejectedCanary } from '../services/canary.ts';
+import { isCompletedSlot } from '../services/completed.ts';
 import { isOld } from '../services/dirty.ts';
 import { awaitedJobs } from '../services/job-exclusion.ts';
 import { jobOutcome, latestIteration } from '../services/jobs.ts';
@@ -68,6 +69,8 @@ export interface Health {
   readonly checkTimeMs?: number;
   /** The wall-clock time at which the state changes without a commit. */
   readonly changesAt?: number;
+  /** When the running tasks will have lasted for the stable period, unless they have. */
+  readonly stableAt?: number | undefined;
 }
 
 export interface HealthOptions {
@@ -76,8 +79,14 @@ export interface HealthOptions {
   readonly sinceIndex: number;
   /** The rollout updated the service, so a rollback by the orchestrator is its failure. */
   readonly wasWritten?: boolean;
-  /** Tasks of any release count, and a paused update is no failure. */
+  /** Tasks of any release count, whatever the state of the update. */
   readonly ignoresUpdate?: boolean;
+  /** Only these slots of a replicated service count. */
+  readonly slots?: readonly number[] | undefined;
+  /** Replaces the stable period. */
+  readonly stableMs?: number | undefined;
+  /** The stable period begins no earlier than this wall-clock time. */
+  readonly stableFrom?: number | undefined;
 }
 
 export function healthOf(tx: ReadTx, service: Service, options: HealthOptions): Health {
@@ -155,18 +164,22 @@ function serviceHealth(
     task.desiredState !== TaskState.REMOVE && (options.ignoresUpdate || !isOld(tx, service, task));
   const surplus = unschedulableSurplus(service, tasks);
   const current = tasks.filter((task) => isCurrent(task) && !surplus.has(task.slot));
-  const { desired: replicas, slots } = slotsOf(tx, service, current);
-  const desired = replicas - surplus.size;
+  const all = slotsOf(tx, service, current);
+  const { desired, slots } = narrow({ ...all, desired: all.desired - surplus.size }, options.slots);
   const running = slots.flatMap(
     (slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [],
   );
-  const completed = slots.filter(
-    (slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) === TaskState.COMPLETE,
-  );
+  const completed = slots.filter(isCompletedSlot);
+  const hasCompleted = running.length === 0;
+  const changesAt =
+    hasCompleted && completed.length > 0
+      ? undefined
+      : stableAt(options.stableMs ?? stablePeriodMs(service, current), running, options);
   const counts = {
     upToDate: running.length + completed.length,
     desired,
     hasStarted: current.some(hasStarted),
+    ...(changesAt !== undefined && { stableAt: changesAt }),
   };
   const isRollback = rolloutOf(service)?.kind === RolloutKind.ROLLBACK;
   if (options.wasWritten && (isRollback || isRejected(service)))
@@ -174,8 +187,8 @@ function serviceHealth(
 
   const hasOldTasks = tasks.some((task) => isRunnable(task) && !isCurrent(task));
   const isProbed = running.length > 0 && awaitsProbe(service) && judgesResponses(tx);
-  const isUp = counts.upToDate >= desired && !hasOldTasks && !isUpdating(service) && !isProbed;
-  const changesAt = stableAt(stablePeriodMs(service, current), running, options.now);
+  const isRollingOut = !options.ignoresUpdate && (isUpdating(service) || isProbed);
+  const isUp = counts.upToDate >= desired && !hasOldTasks && !isRollingOut;
   if (isUp && changesAt === undefined) {
     const split = splitData(tx, running);
     if (split) return { ...counts, state: 'failed', message: split };
@@ -184,7 +197,6 @@ function serviceHealth(
       const warning = faultText(fault);
       return { ...counts, state: 'ready', message: warning, warning };
     }
-    const hasCompleted = running.length === 0;
     const message = hasCompleted && completed.length > 0 ? 'completed' : undefined;
     return { ...counts, state: 'ready', message, hasCompleted };
   }
@@ -200,9 +212,7 @@ function serviceHealth(
   }
   if (isUpdatePaused(service) && !options.ignoresUpdate)
     return { ...counts, ...updateFailure(service, tasks) };
-  const dead = slots
-    .find((slot) => isExhausted(slot) && stateOf(slot.at(-1) as Task) !== TaskState.COMPLETE)
-    ?.at(-1);
+  const dead = slots.find((slot) => isExhausted(slot) && !isCompletedSlot(slot))?.at(-1);
   if (dead) {
     return {
       ...counts,
@@ -264,11 +274,21 @@ function splitData(tx: ReadTx, running: readonly Task[]): string | undefined {
   return undefined;
 }
 
-function slotsOf(
-  tx: ReadTx,
-  service: Service,
-  tasks: readonly Task[],
-): { desired: number; slots: Task[][] } {
+interface Slots {
+  readonly desired: number;
+  readonly slots: readonly Task[][];
+}
+
+/** An empty slot among `numbers` is awaited only while the service lacks replicas: it may be scaled away. */
+function narrow(all: Slots, numbers: readonly number[] | undefined): Slots {
+  if (!numbers) return all;
+  const taken = all.slots.filter((slot) => slot.some(isRunnable) || isExhausted(slot));
+  const slots = taken.filter(([task]) => task && numbers.includes(task.slot));
+  const missing = Math.max(0, all.desired - taken.length);
+  return { desired: Math.min(new Set(numbers).size, slots.length + missing), slots };
+}
+
+function slotsOf(tx: ReadTx, service: Service, tasks: readonly Task[]): Slots {
   const bySlot = groupBy(tasks, (task) => slotKey(service, task));
   const desired = replicasOf(service.spec);
   if (desired !== undefined) return { desired, slots: [...bySlot.values()] };
@@ -277,9 +297,16 @@ function slotsOf(
 }
 
 /** When the youngest task has run for `periodMs`; undefined if all have. */
-function stableAt(periodMs: number, running: readonly Task[], now: number): number | undefined {
+function stableAt(
+  periodMs: number,
+  running: readonly Task[],
+  { now, stableFrom }: HealthOptions,
+): number | undefined {
   // A start far in the future comes from another leader's clock, and must not stall the rollout.
-  const starts = running.map(stateSince).filter((since) => Math.abs(now - since) < periodMs);
+  const starts = running
+    .map(stateSince)
+    .concat(stableFrom ?? [])
+    .filter((since) => Math.abs(now - since) < periodMs);
   return starts.length > 0 ? starts.reduce((a, b) => Math.max(a, b)) + periodMs : undefined;
 }
 

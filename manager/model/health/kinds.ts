@@ -1,13 +1,14 @@
 // What each kind of condition means: who is to blame, and the alert that it becomes if it lasts.
 
 import type { AlertKind } from '../../../common/api/health/alerts.ts';
-import type { Culprit, FindingKind } from '../../../common/api/health/findings.ts';
+import type { Culprit, FindingAction, FindingKind } from '../../../common/api/health/findings.ts';
 
 export interface KindRule {
   /** A condition about a task names that task's culprit instead. */
   readonly culprit: Culprit;
   /** Those of a slot have none: they become `not-serving`, `crash-loop` or `below-replicas`. */
   readonly alert?: { readonly kind: AlertKind; readonly delayMs: number };
+  readonly actions?: readonly FindingAction[];
   /** Evidence is missing, so the verdict is "unknown". */
   readonly isUnknown?: boolean;
   /** Nothing is meant to run. */
@@ -26,34 +27,34 @@ function alert(kind: AlertKind, seconds: number): Pick<KindRule, 'alert'> {
 
 /** A delay of 30 s outlasts a daemon's restart and a few retries. */
 export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
-  unschedulable: spec,
+  unschedulable: { ...spec, actions: ['rollback', 'scale'] },
   unallocated: spec,
   'no-eligible-node': spec,
   'over-limit': spec,
-  'no-replicas': { ...spec, isIdle: true },
+  'no-replicas': { ...spec, isIdle: true, actions: ['scale'] },
   stopped: { ...spec, isIdle: true },
 
   starting: { ...platform, isTransient: true },
   'slow-start': application,
-  'awaiting-port': { ...application, isTransient: true },
+  'awaiting-port': { ...application, isTransient: true, actions: ['rollback'] },
   'awaiting-dependency': { ...platform, isTransient: true },
   'task-state-unknown': { ...platform, isUnknown: true },
   'health-unknown': { ...platform, isUnknown: true },
 
-  'not-listening': application,
-  'port-closed': application,
-  'task-paused': spec,
+  'not-listening': { ...application, actions: ['rollback'] },
+  'port-closed': { ...application, actions: ['restart'] },
+  'task-paused': { ...spec, actions: ['restart'] },
 
-  'listen-timeout': application,
-  'bad-responses': application,
-  'task-failed': application,
-  'crash-loop': application,
-  'task-rejected': spec,
-  'oom-killed': application,
-  unhealthy: application,
-  'restarts-exhausted': application,
-  'job-failed': { ...application, ...alert('job-failed', 0) },
-  'task-stopped': { ...spec, isIdle: true },
+  'listen-timeout': { ...application, actions: ['rollback'] },
+  'bad-responses': { ...application, actions: ['rollback'] },
+  'task-failed': { ...application, actions: ['rollback'] },
+  'crash-loop': { ...application, actions: ['rollback'] },
+  'task-rejected': { ...spec, actions: ['rollback'] },
+  'oom-killed': { ...application, actions: ['rollback'] },
+  unhealthy: { ...application, actions: ['rollback'] },
+  'restarts-exhausted': { ...application, actions: ['rollback', 'restart'] },
+  'job-failed': { ...application, ...alert('job-failed', 0), actions: ['run'] },
+  'task-stopped': { ...spec, isIdle: true, actions: ['restart'] },
   'task-lost': platform,
   'requests-cut': spec,
 
@@ -86,22 +87,22 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'cron-clock-ahead': { ...platform, ...alert('job-blocked', 120) },
   'cron-unreadable': { ...platform, ...alert('job-blocked', 120) },
   'cron-legacy-schedule': spec,
-  'cron-run-failed': { ...application, ...alert('job-failed', 0) },
-  'cron-run-skipped': spec,
+  'cron-run-failed': { ...application, ...alert('job-failed', 0), actions: ['run'] },
+  'cron-run-skipped': { ...spec, actions: ['run'] },
   'cron-suspended': { ...spec, isIdle: true },
 
   updating: { ...spec, isTransient: true },
   'release-failing': application,
-  'update-paused': { ...application, ...alert('update-failed', 0) },
+  'update-paused': { ...application, ...alert('update-failed', 0), actions: ['rollback'] },
   'update-rolled-back': { ...application, ...alert('update-failed', 0) },
   'deploy-failed': { ...application, ...alert('deploy-failed', 0) },
 
   'canary-running': { ...spec, isTransient: true },
-  'canary-awaiting-promotion': { ...spec, isTransient: true },
+  'canary-awaiting-promotion': { ...spec, isTransient: true, actions: ['promote', 'rollback'] },
   'canary-failed': { ...application, ...alert('canary-failed', 0) },
 
   // Outlasts a burst of load.
-  'autoscale-at-max': { ...spec, ...alert('autoscale-at-max', 120) },
+  'autoscale-at-max': { ...spec, ...alert('autoscale-at-max', 120), actions: ['scale'] },
   'autoscale-blocked': { ...spec, ...alert('autoscale-blocked', 60) },
   'autoscale-frozen': spec,
   sleeping: { ...spec, isIdle: true },

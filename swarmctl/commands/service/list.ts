@@ -123,7 +123,11 @@ function replicasOf(service: ServiceObject): string {
     const total = Spec.Mode.ReplicatedJob.TotalCompletions ?? 0;
     return `${counts} (${status?.CompletedTasks ?? 0}/${total} completed)`;
   }
-  const notes = [...policyNotes(service), ...(most ? [`max ${most} per node`] : [])];
+  const notes = [
+    ...(status?.CompletedTasks ? [`${status.CompletedTasks} completed`] : []),
+    ...policyNotes(service),
+    ...(most ? [`max ${most} per node`] : []),
+  ];
   return notes.length > 0 ? `${counts} (${notes.join(', ')})` : counts;
 }
 

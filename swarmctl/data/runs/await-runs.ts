@@ -70,10 +70,8 @@ export async function awaitRuns(
 /** `restores` are in the order that they ended. */
 function resumptionOf(restores: readonly BackupRunObject[]): Resumption {
   const slots = new Map(restores.flatMap(({ Slots }) => Slots).map((one) => [slotName(one), one]));
-  const [nodeId, ...otherNodes] = new Set(restores.map(({ Node }) => Node?.ID));
   return {
     slots: [...slots.values()],
-    nodeId: otherNodes.length > 0 ? undefined : nodeId,
     finishedAt: restores.at(-1)?.FinishedAt,
     outcome: 'restored',
   };

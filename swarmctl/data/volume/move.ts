@@ -70,11 +70,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
   say(
     `${From.Name} keeps the old copy. To remove it: swarmctl volume rm ${Volumes.map((name) => `${From.Name}/${name}`).join(' ')}`,
   );
-  await waitSilently(
-    context,
-    { slots: slotsNamed(Slots), nodeId: To.ID, outcome: 'moved' },
-    flags.quiet,
-  );
+  await waitSilently(context, { slots: slotsNamed(Slots), outcome: 'moved' }, flags.quiet);
 }
 
 /** Undefined if the volume is on the target already. */

@@ -62,7 +62,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     throw new CliError(
       `the data is promoted, but its tasks cannot start yet: see "swarmctl why ${Slots[0]}"`,
     );
-  const resumption = { slots: slotsNamed(Slots), nodeId: To.ID, outcome: 'in place' };
+  const resumption = { slots: slotsNamed(Slots), outcome: 'in place' };
   await waitUntilResumed(context, resumption, { isBrief: true });
 }
 

@@ -6,7 +6,7 @@ import { plural } from '../../../common/base/text.ts';
 import { filtersQuery } from '../../client/client.ts';
 import type { Context } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { fetchDiagnosis } from './findings.ts';
+import { currentOutcomes } from './outcome.ts';
 
 const POLL_MS = 500;
 /** A grace period may be hours long. */
@@ -31,9 +31,9 @@ export async function warnOfCutRequests(
     tasks = await list();
   }
   const cut = tasks.filter(({ Status }) => Status.ContainerStatus?.RequestsCut);
-  for (const object of new Set(cut.map(({ ServiceID }) => ServiceID))) {
-    const diagnosis = await fetchDiagnosis(context.api, 'service', object).catch(() => undefined);
-    const found = diagnosis?.findings.find(({ kind }) => kind === 'requests-cut');
+  for (const object of new Set(cut.flatMap(({ ServiceID }) => ServiceID ?? []))) {
+    const [outcome] = await currentOutcomes(context.api, { services: [object] }).catch(() => []);
+    const found = outcome?.cutRequests;
     if (found)
       warn([`${found.object.name}: ${found.summary}.`, ...found.details, found.advice].join(' '));
   }

@@ -1,53 +1,32 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeObject, ServiceObject, TaskObject } from '../../../common/api/docker/objects.ts';
 import { hasSchedule } from '../../../common/formats/cron/labels.ts';
-import { containerSpecsOf } from '../../../common/workloads/options/sidecars.ts';
 import { AUTOSCALE_FROZEN, CANARY_LABEL } from '../../../common/workloads/policies/labels.ts';
 import { hasKeptTasks } from '../../../common/workloads/update-message.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { filtersQuery } from '../../client/client.ts';
-import { Reconnect } from '../../client/poll.ts';
+import { poll, THROUGH_RESTART } from '../../client/poll.ts';
 import type { Context } from '../../output/context.ts';
 import { Lines } from '../../output/lines.ts';
 import { nextRunText } from '../../output/objects/job-list.ts';
-import { PreparingLines } from '../../output/objects/preparing.ts';
+import { PreparingLines, pullProgressOf } from '../../output/objects/preparing.ts';
 import { printVolumeNotes, volumeWaitLines } from '../../output/objects/volume-notes.ts';
 import { printWarnings } from '../warnings.ts';
 import { CANARY_POLL_MS, CanaryWatch } from './canary-watch.ts';
 import { warnOfCutRequests } from './cut-requests.ts';
-import {
-  describeFinding,
-  fetchDiagnosis,
-  LastingErrors,
-  serviceFindings,
-  stableAfterMs,
-} from './findings.ts';
-import { fetchJob, jobProgress } from './jobs.ts';
+import { fetchJob } from './jobs.ts';
+import { type Followed, OutcomeFollower } from './outcome.ts';
+import { listenWaitLines, overallLine, verifyLine, waitingReason } from './progress-lines.ts';
 import { ReleaseWatch } from './release-watch.ts';
-import {
-  checkNotRolledBack,
-  checkServing,
-  listenWaitLines,
-  throwIfNeverListening,
-  updateError,
-} from './serving.ts';
-import { StartWatch } from './start-watch.ts';
+import { outcomeError, printServingWarnings, updateError } from './serving.ts';
 
 const POLL_MS = 200;
 const POLL_MAX_MS = 10_000;
 const POLL_PAUSE_FACTOR = 2;
-const ENDED = new Set(['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']);
-const ROLLING_BACK = new Set(['rollback_started', 'rollback_paused', 'rollback_completed']);
-
-/** What is to be waited for: how many tasks run, and how many should. */
-interface Count {
-  readonly done: number;
-  readonly wanted: number;
-}
 
 /**
- * Follows a service until it has what its spec asks for and kept it for its monitor period.
- * Throws when its update is paused, a task's data stays unavailable, or a job has failed for good.
+ * Follows a service until the managers call its change over, and throws if that has failed.
  * With the service from `before` an update, it also throws when that update is rolled back.
  * Returns early when a canary awaits its promotion.
  */
@@ -59,14 +38,18 @@ export async function waitUntilConverged(
 ): Promise<void> {
   const screen = new Lines(context, options);
   const arrivals = new PreparingLines(context);
-  const watch = new StartWatch(context.api, serviceId, performance.now());
+  const follower = new OutcomeFollower(context.api, {
+    services: [serviceId],
+    release: true,
+    since: 'now',
+  });
   const canary = new CanaryWatch(
     context,
     screen,
     ({ ID }) => before !== undefined && ID !== before.CanaryStatus?.ID,
   );
   const release = new ReleaseWatch(context, before);
-  let convergedAt: number | undefined;
+  let verified: Followed | undefined;
   for (;;) {
     const began = performance.now();
     const service = await read<ServiceObject>(context, `/services/${serviceId}`);
@@ -86,53 +69,43 @@ export async function waitUntilConverged(
         ...live,
         ...(isStarting ? await canaryStartLines(context, service, arrivals) : []),
       ]);
-      convergedAt = undefined;
+      verified = undefined;
       await delay(CANARY_POLL_MS);
       continue;
     }
     throwIfCanaryFailed(service, canary);
-    const tasks = await upToDateTasks(context, serviceId);
-    const nodes = await read<NodeObject[]>(context, '/nodes');
-    const listedMs = performance.now() - began;
-    const { Message } = service.UpdateStatus ?? {};
-    if (hasKeptTasks(service.UpdateStatus)) throw new CliError(`service ${Message}`);
-    await throwIfPaused(context, service);
-    throwIfNeverListening(service, tasks);
-    if (containerSpecsOf(service.Spec).some(({ Mounts }) => Mounts?.length))
-      await watch.check(began);
-    const volumeLines = volumeWaitLines(tasks);
-    const preparing = arrivals.next(service, tasks, nodes);
-    if (isJob(service)) {
-      const { line, done } = await jobProgress(context, service, tasks);
-      screen.show([line, ...volumeLines, ...preparing, ...(done ? ['job complete'] : [])]);
-      if (done) return printNotes(context, service, tasks);
-    } else {
-      const count = countRunning(service, tasks, nodes);
-      const overall = overallLine(
-        service,
-        count,
-        volumeLines.length > 0 ? '' : waitingReason(tasks),
-      );
-      if (count === undefined || !hasEnoughTasks(service, count) || canary.phase === 'failed') {
-        const failed = convergedAt === undefined ? [] : ['verify: Detected task failure'];
-        screen.show([overall, ...volumeLines, ...preparing, ...listenWaitLines(tasks), ...failed]);
-        convergedAt = undefined;
-      } else {
-        convergedAt ??= performance.now();
-        const left = convergedAt + (await verifyPeriodMs(context, service)) - performance.now();
-        if (left <= 0 || service.UpdateStatus?.State === 'rollback_completed') {
-          if (before) await checkNotRolledBack(context, before, service);
-          screen.show([overall, `verify: Service ${serviceId} converged`]);
-          if (service.Spec.EndpointSpec?.Ports?.length) await checkServing(context, serviceId);
-          if (service.UpdateStatus)
-            await warnOfCutRequests(context, `service=${serviceId}`, options);
-          return printNotes(context, service, tasks);
-        }
-        const seconds = Math.ceil(left / 1000);
-        const waiting = `verify: Waiting ${seconds} seconds to verify that tasks are stable...`;
-        screen.show([overall, waiting]);
+    const outcome = await nextOutcome(follower, service, stableMsOf(service));
+    const overall = overallLine(service, outcome);
+    // As in Docker, a task may wait for a node indefinitely.
+    if (outcome.state === 'succeeded' || (outcome.isFinal && outcome.reason !== 'unplaced')) {
+      // The report needs the update status that belongs to the outcome.
+      const latest = await read<ServiceObject>(context, `/services/${serviceId}`);
+      if (!isDeepStrictEqual(latest.UpdateStatus, service.UpdateStatus)) continue;
+      if (canary.phase !== 'failed') {
+        throwIfFailed(service, outcome, before);
+        screen.show([
+          overall,
+          outcome.isJob ? 'job complete' : `verify: Service ${serviceId} converged`,
+        ]);
+        if (service.Spec.EndpointSpec?.Ports?.length) printServingWarnings(context, outcome);
+        if (service.UpdateStatus) await warnOfCutRequests(context, `service=${serviceId}`, options);
+        return printNotes(context, latest, await upToDateTasks(context, outcome));
       }
+    } else if (outcome.reason === 'verifying') {
+      screen.show([overall, verifyLine(outcome)]);
+    } else if (!screen.isQuiet) {
+      const tasks = await upToDateTasks(context, outcome);
+      const nodes = tasks.some(pullProgressOf) ? await read<NodeObject[]>(context, '/nodes') : [];
+      screen.show([
+        overallLine(service, outcome, tasks),
+        ...volumeWaitLines(tasks),
+        ...arrivals.next(service, tasks, nodes),
+        ...listenWaitLines(tasks),
+        ...(verified && outcome.done < verified.done ? ['verify: Detected task failure'] : []),
+      ]);
     }
+    verified = outcome.reason === 'verifying' ? outcome : undefined;
+    const listedMs = performance.now() - began;
     // The tasks of a large service take the manager long to list: leave it time for other work.
     await delay(Math.max(POLL_MS, Math.min(POLL_MAX_MS, POLL_PAUSE_FACTOR * listedMs)));
   }
@@ -145,12 +118,28 @@ function printAbove(context: Context, screen: Lines, Warnings: readonly string[]
   printWarnings(context, { Warnings });
 }
 
-/** As in Docker, a service's own `--update-monitor` applies in full. */
-async function verifyPeriodMs({ api }: Context, { ID, Spec }: ServiceObject): Promise<number> {
+/** As in Docker, a service's own `--update-monitor` applies in full, and a completed rollback is final. */
+function stableMsOf({ Spec, UpdateStatus }: ServiceObject): number | undefined {
+  if (UpdateStatus?.State === 'rollback_completed') return 0;
   const monitorNs = Spec.UpdateConfig?.Monitor;
-  if (monitorNs !== undefined) return monitorNs / 1e6;
-  // The next poll reports a daemon that stays unreachable.
-  return stableAfterMs(await fetchDiagnosis(api, 'service', ID).catch(() => undefined));
+  return monitorNs === undefined ? undefined : Math.floor(monitorNs / 1e6);
+}
+
+/** Also throws if the managers have rolled back the update that followed `before`. */
+function throwIfFailed(
+  { UpdateStatus }: ServiceObject,
+  outcome: Followed,
+  before: ServiceObject | undefined,
+): void {
+  const { State, Message, StartedAt } = UpdateStatus ?? {};
+  const isRollback = State?.startsWith('rollback_');
+  if (outcome.reason === 'update-halted') {
+    if (hasKeptTasks(UpdateStatus)) throw new CliError(`service ${Message}`);
+    throw updateError(outcome, `service ${isRollback ? 'rollback' : 'update'} paused: ${Message}`);
+  }
+  if (before && isRollback && StartedAt !== before.UpdateStatus?.StartedAt)
+    throw updateError(outcome, 'service update rolled back');
+  if (outcome.isFinal) throw outcomeError(outcome);
 }
 
 /** During a canary or a halted update, scaling waits for the number of tasks, and not for the verdict. */
@@ -160,37 +149,33 @@ export async function waitUntilScaled(
   options: { readonly quiet?: boolean } = {},
 ): Promise<void> {
   const screen = new Lines(context, options);
-  const errors = new LastingErrors();
-  const query = { ...filtersQuery([`id=${serviceId}`]), status: true };
+  const service = await read<ServiceObject>(context, `/services/${serviceId}`);
+  const follower = new OutcomeFollower(context.api, { services: [serviceId] });
   for (;;) {
-    const [service] = await read<ServiceObject[]>(context, '/services', query);
-    if (!service) throw new CliError(`service ${serviceId} was removed`);
-    const { RunningTasks: done = 0, DesiredTasks: wanted = 0 } = service.ServiceStatus ?? {};
-    screen.show([overallLine(service, { done, wanted }, '')]);
-    if (done === wanted) return;
-    const findings = await serviceFindings(context.api, serviceId);
-    const error = errors.observe(
-      findings.filter(({ kind, task }) => task && kind !== 'update-paused'),
-      performance.now(),
-    );
-    if (error) throw new CliError(`only ${done} of ${wanted} tasks run: ${describeFinding(error)}`);
+    const outcome = await nextOutcome(follower, service, 0);
+    screen.show([overallLine(service, outcome)]);
+    if (outcome.state === 'succeeded' || outcome.reason === 'not-serving') return;
+    if (outcome.isFinal) throw outcomeError(outcome);
     await delay(CANARY_POLL_MS);
   }
 }
 
-/** Lasts through a change of leader or a daemon restart. */
-async function read<T>(
-  { api }: Context,
-  ...request: Parameters<Context['api']['get']>
-): Promise<T> {
-  const reconnect = new Reconnect();
-  for (;;) {
-    try {
-      return await api.get<T>(...request);
-    } catch (error) {
-      await reconnect.after(error);
-    }
-  }
+async function nextOutcome(
+  follower: OutcomeFollower,
+  { ID }: ServiceObject,
+  stableMs: number | undefined,
+): Promise<Followed> {
+  const [outcome] = await throughRestart(() => follower.next(performance.now(), stableMs));
+  if (!outcome) throw new CliError(`service ${ID} was removed`);
+  return outcome;
+}
+
+function read<T>({ api }: Context, ...request: Parameters<Context['api']['get']>): Promise<T> {
+  return throughRestart(() => api.get<T>(...request));
+}
+
+async function throughRestart<T>(request: () => Promise<T>): Promise<T> {
+  return (await poll(request, THROUGH_RESTART).next()).value;
 }
 
 async function canaryStartLines(
@@ -226,17 +211,6 @@ function throwIfCanaryFailed(
   throw new CliError([outcome, canary.failureLines(), loss, logs, notes].flat().join('\n'));
 }
 
-/** A command does not wait for the tasks that the autoscaler adds: they may never find a node. */
-function hasEnoughTasks(
-  { AutoscaleStatus, UpdateStatus }: ServiceObject,
-  { done, wanted }: Count,
-): boolean {
-  if (done === wanted) return true;
-  if (!AutoscaleStatus || /^(updating|rollback_started)$/.test(UpdateStatus?.State ?? ''))
-    return false;
-  return done >= Math.max(1, AutoscaleStatus.Min);
-}
-
 function printNotes(
   context: Context,
   { Spec, Warnings = [] }: ServiceObject,
@@ -248,52 +222,14 @@ function printNotes(
   printWarnings(context, { Warnings: Warnings.filter((one) => one.startsWith(AUTOSCALE_FROZEN)) });
 }
 
-function upToDateTasks(context: Context, serviceId: string): Promise<TaskObject[]> {
-  const query = filtersQuery([`service=${serviceId}`, '_up-to-date=true']);
-  return read<TaskObject[]>(context, '/tasks', query);
-}
-
-/** Undefined while a global service has no tasks yet. */
-function countRunning(
-  service: ServiceObject,
-  tasks: readonly TaskObject[],
-  nodes: readonly NodeObject[],
-): Count | undefined {
-  const up = new Set(nodes.filter((node) => node.Status.State !== 'down').map((node) => node.ID));
-  const active = tasks.filter((task) => !ENDED.has(task.DesiredState));
-  const running = active.filter(
-    (task) => task.Status.State === 'running' && task.NodeID && up.has(task.NodeID),
+async function upToDateTasks(
+  context: Context,
+  { id, tasks }: Followed,
+): Promise<readonly TaskObject[]> {
+  return (
+    tasks ??
+    read<TaskObject[]>(context, '/tasks', filtersQuery([`service=${id}`, '_up-to-date=true']))
   );
-  const replicas = service.Spec.Mode?.Replicated?.Replicas;
-  if (!service.Spec.Mode?.Global) return { done: running.length, wanted: replicas ?? 1 };
-  const placed = active.filter((task) => task.NodeID && up.has(task.NodeID));
-  return placed.length === 0 ? undefined : { done: running.length, wanted: placed.length };
-}
-
-/** Why something is not there yet: the newest complaint of a task that waits. */
-function waitingReason(tasks: readonly TaskObject[]): string {
-  const waiting = tasks.filter((task) => !ENDED.has(task.DesiredState) && task.Status.Err);
-  return waiting.at(-1)?.Status.Err ?? '';
-}
-
-async function throwIfPaused(context: Context, { ID, UpdateStatus }: ServiceObject): Promise<void> {
-  if (UpdateStatus?.State === 'paused') {
-    throw await updateError(context, ID, `service update paused: ${UpdateStatus.Message}`);
-  }
-  if (UpdateStatus?.State === 'rollback_paused') {
-    throw await updateError(context, ID, `service rollback paused: ${UpdateStatus.Message}`);
-  }
-}
-
-function overallLine(
-  { UpdateStatus }: ServiceObject,
-  count: Count | undefined,
-  reason: string,
-): string {
-  if (!count) return 'overall progress: waiting for new tasks';
-  const prefix = ROLLING_BACK.has(UpdateStatus?.State ?? '') ? 'rolling back update: ' : '';
-  const text = `overall progress: ${prefix}${count.done} out of ${count.wanted} tasks`;
-  return reason && count.done !== count.wanted ? `${text} (${reason})` : text;
 }
 
 function isJob({ Spec }: ServiceObject): boolean {

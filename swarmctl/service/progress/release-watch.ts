@@ -1,7 +1,7 @@
 import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import type { Context } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
-import { serviceFindings } from './findings.ts';
+import { currentOutcomes } from './outcome.ts';
 
 /** Outlasts the next probe of a server that has just begun to listen. */
 const DOUBT_MS = 1_500;
@@ -29,8 +29,8 @@ export class ReleaseWatch {
     if (text !== this.#doubt?.text) this.#doubt = { text, since: now };
     if (!text || this.#printed.has(text) || now - this.#doubt.since < DOUBT_MS) return [];
     this.#doubt = { text, since: now };
-    const findings = await serviceFindings(this.#context.api, ID);
-    const found = findings.find(({ kind }) => kind === 'release-failing');
+    const [outcome] = await currentOutcomes(this.#context.api, { services: [ID] }).catch(() => []);
+    const found = outcome?.update;
     return found ? this.#lines(text, found.summary, found.advice) : [];
   }
 

@@ -3,10 +3,12 @@
 import type { ServiceObject } from '../../../common/api/docker/objects.ts';
 import { ERROR_GRACE_MS } from '../../../common/api/health/findings.ts';
 import { CliError } from '../../base/cli-error.ts';
+import { poll } from '../../client/poll.ts';
 import type { Context } from '../../output/context.ts';
 import { waitForServiceRoutes } from '../routes.ts';
+import { OutcomeFollower } from './outcome.ts';
 import { waitUntilScaled } from './progress.ts';
-import { awaitServing } from './serving.ts';
+import { outageText } from './serving.ts';
 
 /** False for an older daemon, where any write resumes the update. */
 export function isHalted({ Releases, UpdateStatus }: ServiceObject): boolean {
@@ -26,9 +28,19 @@ export async function waitedForSetting(
     return false;
   if (Spec.Mode?.Replicated?.Replicas !== before.Spec.Mode?.Replicated?.Replicas)
     await waitUntilScaled(context, ID, options);
-  const outage = await awaitServing(context, Spec.Name, () => {}, ERROR_GRACE_MS);
-  if (outage) throw new CliError(`the change is stored, but ${outage}`);
+  await awaitServing(context, ID);
   const change = { spec: Spec, before: before.Spec, replaced: before.Spec };
   await waitForServiceRoutes(context, ID, change, { quiet: true });
   return true;
+}
+
+/** The halted update may have left slots down, which is no fault of the setting. */
+async function awaitServing({ api }: Context, serviceId: string): Promise<void> {
+  const follower = new OutcomeFollower(api, { services: [serviceId], stableMs: 0 });
+  const deadline = performance.now() + ERROR_GRACE_MS;
+  for await (const [outcome] of poll(() => follower.next())) {
+    if (outcome?.serving !== false) return;
+    if (outcome.isFinal || performance.now() > deadline)
+      throw new CliError(`the change is stored, but ${outageText(outcome)}`);
+  }
 }

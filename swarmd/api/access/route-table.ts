@@ -26,6 +26,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /events': ['read', 'system.events', { redact: 'event' }],
   'GET /system/df': ['read', 'system.df', { redact: 'diskUsage' }],
   'GET /metrics': ['read', 'system.metrics', { redact: 'none' }],
+  'GET /outcome': ['read', 'system.outcome', { redact: 'outcome' }],
   'GET /findings': ['read', 'system.findings', { redact: 'diagnosis' }],
   'GET /cluster/usage': ['read', 'system.usage', { redact: 'usage' }],
   'POST /auth': ['deploy', 'registry.login', { anyStack: true, isSafe: true }],

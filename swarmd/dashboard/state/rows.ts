@@ -23,6 +23,7 @@ import {
   ownerName,
   type ReadTx,
   routesOf,
+  slotProgress,
   stackOf,
 } from '../../../manager/index.ts';
 import { CanaryStatus_Phase as Phase } from '../../../proto/gen/swarm/canary.ts';
@@ -86,8 +87,10 @@ export function serviceRow(tx: ReadTx, service: Service): ServiceRow {
     image: imageOf(spec?.task),
     mode: modeOf(spec),
     running: RunningTasks,
-    desired: DesiredTasks,
+    // Docker's count omits the nodes on which a global service has completed.
+    desired: DesiredTasks + (modeOf(spec) === 'global' && !service.stopped ? CompletedTasks : 0),
     completed: CompletedTasks,
+    progress: slotProgress(tx, service),
     upToDate: tx.find('task', { serviceId: id }).filter(isUpToDate).length,
     update: state ? { state, message: updateStatus?.message ?? '' } : undefined,
     isStopped: service.stopped && true,

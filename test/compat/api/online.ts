@@ -379,6 +379,7 @@ async function pauseUpdate(node: RecordingClient, cluster: RecordingClient): Pro
     /"kind":"(task-failed|crash-loop)"/,
   );
   await node.must('GET /findings?object=crashing&type=service');
+  await node.must('GET /outcome?service=uploads&stableMs=0');
   await node.must('DELETE /services/{crashing}');
 }
 

@@ -27,6 +27,7 @@ export function serviceRow(id: string, fields: Partial<ServiceRow> = {}): Servic
     running: 1,
     desired: 1,
     completed: 0,
+    progress: 'running',
     upToDate: 1,
     canRollBack: false,
     updatedAt: '',

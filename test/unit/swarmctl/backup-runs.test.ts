@@ -78,7 +78,10 @@ const outage = {
 const resuming = (Replicas: number, ...polls: object[][]) => ({
   [RESTORE]: { json: restored },
   'GET /services/pg': {
-    json: { ID: 's1', Spec: { Mode: { Replicated: { Replicas } }, UpdateConfig: { Monitor: 0 } } },
+    json: {
+      ID: 's1',
+      Spec: { Name: 'pg', Mode: { Replicated: { Replicas } }, UpdateConfig: { Monitor: 0 } },
+    },
   },
   'GET /tasks': inTurn(...polls.map((json) => ({ json }))),
   'GET /findings': { json: { stableAfterMs: 0, findings: [CRASH_LOOP] } },
@@ -252,7 +255,7 @@ testCases('backup runs', [
     args: backup('restore db -qy --timeout 1ms'),
     routes: {
       ...resuming(1, [task('running', { NodeID: 'lost' })]),
-      'GET /findings': { json: { findings: [] } },
+      'GET /findings': { json: { findings: [{ kind: 'task-state-unknown' }] } },
     },
     stderr: /pg\.1 is not running after 1ms/,
     code: 1,

@@ -3,7 +3,7 @@ import type { Route } from './fake-engine.ts';
 /** The service `db`, whose slot 1 gets another failed task with each poll. */
 export function crashingSlot(): Record<string, Route> {
   const tasks: object[] = [];
-  const Spec = { Mode: { Replicated: { Replicas: 1 } } };
+  const Spec = { Name: 'db', Mode: { Replicated: { Replicas: 1 } } };
   const loop = { kind: 'crash-loop', severity: 'error', graceMs: 0, task: { error: 'exit 3' } };
   return {
     'GET /services/db': { json: { ID: 's1', Spec } },

@@ -7,6 +7,8 @@ import { stablePeriodMs } from '../../../model/health/stability.ts';
 import { acceptsTasks } from '../../../model/nodes/nodes.ts';
 import { isSleeping } from '../../../model/services/autoscale.ts';
 import { stableVersionOf } from '../../../model/services/canary.ts';
+import { isCompletedSlot } from '../../../model/services/completed.ts';
+import { isOld } from '../../../model/services/dirty.ts';
 import { slotKey } from '../../../model/services/slots.ts';
 import { exposureOf, type Serving, servingOf, startAdvice } from '../../../model/serving.ts';
 import { isGlobal, isJob, replicasOf } from '../../../model/specs/modes.ts';
@@ -196,8 +198,11 @@ function statusOf(context: Context, service: Service, slots: Slots): string {
       .length;
   const running = count(TaskState.RUNNING);
   const wanted = wantedTasks(service, slots);
-  if (!isJob(service)) return `${running}/${wanted} tasks running`;
-  return `${count(TaskState.COMPLETE)}/${wanted} tasks completed, ${running} running`;
+  if (isJob(service))
+    return `${count(TaskState.COMPLETE)}/${wanted} tasks completed, ${running} running`;
+  const completed = stable.filter(isCompletedSlot).length;
+  if (completed === 0) return `${running}/${wanted} tasks running`;
+  return `${completed}/${wanted + (isGlobal(service) ? completed : 0)} tasks completed, ${running} running`;
 }
 
 export function wantedTasks(service: Service, slots: Slots): number {
@@ -223,7 +228,9 @@ function missingTasksFinding(
     stopsService: true,
   } as const;
   if (isGlobal(service)) {
-    if (slots.some((slot) => slot.some(isRunnable))) return undefined;
+    const isDone = (slot: readonly Task[]) =>
+      isCompletedSlot(slot) && !isOld(tx, service, slot.at(-1) as Task);
+    if (slots.some((slot) => slot.some(isRunnable) || isDone(slot))) return undefined;
     if ([...tx.all('node')].some((node) => acceptsTasks(service, node))) return undefined;
     const task = { ...Task.fromPartial({ serviceId: service.id }), spec: spec?.task };
     const summary = 'no node is eligible for this global service';

@@ -6,6 +6,7 @@ import { NodeState, TaskReason, TaskState } from '../../../../proto/gen/swarm/ty
 import { failuresOf } from '../../../model/health/failures.ts';
 import { acceptsTasks } from '../../../model/nodes/nodes.ts';
 import { activeCanary } from '../../../model/services/canary.ts';
+import { isCompletedSlot, isCompletedTask } from '../../../model/services/completed.ts';
 import { latestIteration } from '../../../model/services/jobs.ts';
 import { slotKey } from '../../../model/services/slots.ts';
 import { isGlobal, isJob } from '../../../model/specs/modes.ts';
@@ -60,7 +61,7 @@ export function slotProblem(
 ): SlotProblem | undefined {
   const current = slot.findLast(isRunnable);
   if (!current) return stoppedProblem(context, service, slot);
-  if (isJob(service) && stateOf(current) === TaskState.COMPLETE) return undefined;
+  if (isCompletedTask(current)) return undefined;
   const state = stateOf(current);
   if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(context, current);
   const notice = silentNodeProblem(context, current) ?? noticeProblem(context, slot, current);
@@ -171,7 +172,9 @@ function stoppedProblem(
     ? endedProblem(service, task)
     : { task, since: stateSince(task), text: 'stopped', details: [], advice: '' };
   const { maxAttempts } = restartOf(task.spec?.restart);
-  const isCounted = maxAttempts > 0 && slot.filter(isOwnFailure).length > maxAttempts;
+  const isIntended = isCompletedSlot(slot);
+  const isCounted =
+    !isIntended && maxAttempts > 0 && slot.filter(isOwnFailure).length > maxAttempts;
   const policy = isCounted
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';
@@ -179,7 +182,6 @@ function stoppedProblem(
   const retry = service.stackStamp?.preStartOf
     ? 'The next deploy of the stack runs this step again.'
     : `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
-  const isIntended = state === TaskState.COMPLETE && !isCounted;
   return {
     ...problem,
     kind: isJob(service) ? 'job-failed' : 'restarts-exhausted',

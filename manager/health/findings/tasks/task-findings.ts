@@ -4,8 +4,8 @@ import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { stablePeriodMs } from '../../../model/health/stability.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
-import { isJob } from '../../../model/specs/modes.ts';
-import { endedByItself, isRunnable, stateOf, stateSince } from '../../../model/tasks/tasks.ts';
+import { isCompletedTask } from '../../../model/services/completed.ts';
+import { endedByItself, isRunnable, stateSince } from '../../../model/tasks/tasks.ts';
 import { NOT_LISTENING_MS, STARTING_GRACE_MS } from '../../../model/thresholds.ts';
 import type { Condition, Examination } from '../condition.ts';
 import type { Context } from '../context.ts';
@@ -107,7 +107,7 @@ function taskProblem(context: Context, task: Task): SlotProblem | undefined {
   if (problem) return problem;
   const leftData = leftDataProblems(context, service).find((one) => one.task.id === task.id);
   if (leftData) return leftData;
-  if (isJob(service) && stateOf(task) === TaskState.COMPLETE) return undefined;
+  if (isCompletedTask(task)) return undefined;
   if (endedByItself(task)) return endedProblem(service, task);
   if (isRunnable(task)) return undefined;
   return {

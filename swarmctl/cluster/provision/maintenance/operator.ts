@@ -4,17 +4,13 @@ import {
   type ClusterVolumes,
   type VolumeCopyObject,
 } from '../../../../common/api/data/cluster-volumes.ts';
-import type {
-  NodeObject,
-  ServiceObject,
-  TaskObject,
-} from '../../../../common/api/docker/objects.ts';
-import type { Diagnosis } from '../../../../common/api/health/findings.ts';
+import type { NodeObject, TaskObject } from '../../../../common/api/docker/objects.ts';
 import { sleep, systemClock } from '../../../../common/async/clock.ts';
 import { retry } from '../../../../common/async/retry.ts';
 import { plural, truncatedList } from '../../../../common/base/text.ts';
 import { PROVISION_LIMITS } from '../../../../common/limits/provision.ts';
 import { CliError } from '../../../base/cli-error.ts';
+import { currentOutcomes } from '../../../service/progress/outcome.ts';
 import { blockedLines, describeStep, followDrain } from '../../swarm/drain.ts';
 import type { Report } from '../install.ts';
 import type { Managers } from '../managers.ts';
@@ -61,8 +57,7 @@ export class ClusterOperator {
   }
 
   async faults(): Promise<ServiceFault[]> {
-    const services = await this.get<ServiceObject[]>('/services?status=1');
-    return serviceFaults(services, (await this.get<Diagnosis>('/findings')).findings);
+    return serviceFaults(await eventually(() => currentOutcomes(this.managers)));
   }
 
   async previewDrain({ ID }: NodeObject, moveVolumes: boolean): Promise<readonly DrainStep[]> {

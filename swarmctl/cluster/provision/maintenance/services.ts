@@ -1,53 +1,49 @@
 // The health gate between the steps of a removal or a reboot.
-import type { ServiceObject, TaskObject } from '../../../../common/api/docker/objects.ts';
-import {
-  type Finding,
-  type FindingKind,
-  SERVING_FAULTS,
-} from '../../../../common/api/health/findings.ts';
+
+import type { TaskObject } from '../../../../common/api/docker/objects.ts';
+import type { ServiceOutcome } from '../../../../common/api/health/outcome.ts';
 import { type Problem, warning } from '../plan/problem.ts';
 
-const UNREADY: readonly FindingKind[] = [...SERVING_FAULTS, 'awaiting-port', 'task-state-unknown'];
-/** These are about a release that no longer runs. */
-const PAST: readonly FindingKind[] = ['canary-failed', 'update-rolled-back'];
+/** Mildest first: some tasks do not answer, the service does not serve, it lacks tasks. */
+const KINDS = ['tasks', 'serving', 'replicas'] as const;
 
 export interface ServiceFault {
   readonly serviceId: string;
   readonly service: string;
-  readonly kind: FindingKind | 'replicas';
+  readonly kind: (typeof KINDS)[number];
   readonly text: string;
 }
 
-/** Missing replicas, and tasks that do not serve. `services` have their `ServiceStatus`. */
-export function serviceFaults(
-  services: readonly ServiceObject[],
-  findings: readonly Finding[],
-): ServiceFault[] {
-  return services
-    .filter(
-      ({ JobStatus, Spec: { Mode } }) => !(JobStatus || Mode?.ReplicatedJob || Mode?.GlobalJob),
-    )
-    .flatMap(({ ID: serviceId, Spec: { Name: service }, ServiceStatus }) => {
-      const own = findings.filter(({ object }) => object.id === serviceId);
-      const faults = own
-        .filter(({ kind, serving }) => UNREADY.includes(kind) || serving === false)
-        .map(({ kind, summary }): ServiceFault => ({ serviceId, service, kind, text: summary }));
-      const { RunningTasks: running = 0, DesiredTasks: desired = 0 } = ServiceStatus ?? {};
-      if (running >= desired) return faults;
-      const cause = own.find(({ kind }) => !PAST.includes(kind));
-      const text = `${running}/${desired} tasks running${cause ? `: ${cause.summary}` : ''}`;
-      // A failing service's findings change with each restart, so its replicas stand for them.
-      return [{ serviceId, service, kind: 'replicas' as const, text }];
+/** Jobs come and go, so the gate ignores them. */
+export function serviceFaults(outcomes: readonly ServiceOutcome[]): ServiceFault[] {
+  return outcomes
+    .filter(({ isJob }) => !isJob)
+    .flatMap((outcome): ServiceFault[] => {
+      const { id: serviceId, name: service, state, reason, done, total, warnings } = outcome;
+      const cause = outcome.cause?.summary ?? outcome.message;
+      if (state === 'succeeded')
+        return warnings.map(({ summary }) => ({
+          serviceId,
+          service,
+          kind: 'tasks',
+          text: summary,
+        }));
+      if (reason === 'not-serving')
+        return [{ serviceId, service, kind: 'serving', text: cause ?? 'not serving' }];
+      const text = `${done}/${total} tasks running${cause ? `: ${cause}` : ''}`;
+      return [{ serviceId, service, kind: 'replicas', text }];
     });
 }
 
-/** The faults that a step is to blame for. A service that lacked replicas before may have any. */
+/** The faults that a step is to blame for: those that are worse than what the service had before. */
 export function newFaults(
   faults: readonly ServiceFault[],
   before: readonly ServiceFault[],
 ): ServiceFault[] {
   const isKnown = ({ serviceId, kind }: ServiceFault) =>
-    before.some((old) => old.serviceId === serviceId && [kind, 'replicas'].includes(old.kind));
+    before.some(
+      (old) => old.serviceId === serviceId && KINDS.indexOf(old.kind) >= KINDS.indexOf(kind),
+    );
   return faults.filter((fault) => !isKnown(fault));
 }
 

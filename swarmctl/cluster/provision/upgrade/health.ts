@@ -1,10 +1,8 @@
 import type { NodeObject, SwarmInfo, TaskObject } from '../../../../common/api/docker/objects.ts';
-import type { Finding, FindingKind } from '../../../../common/api/health/findings.ts';
+import type { ServiceOutcome } from '../../../../common/api/health/outcome.ts';
 import { VERSION } from '../../../../common/base/version.ts';
 import { unreadyReason } from '../plan/membership.ts';
 import { versionOf } from './plan.ts';
-
-const CRASHES: readonly FindingKind[] = ['task-failed', 'crash-loop', 'oom-killed', 'unhealthy'];
 
 /** What a node says about itself. */
 export interface DaemonState {
@@ -28,21 +26,15 @@ export function unhealthyReason(
   return unreadyReason(node);
 }
 
-/**
- * The tasks that must survive the restart: not jobs, nor those of services that were crashing before.
- * `findings` are the swarm's; without them, any failure in the task history counts.
- */
+/** The tasks that must survive the restart: not jobs, nor those of services that were crashing before. */
 export function tasksToKeep(
   tasks: readonly TaskObject[],
-  findings: readonly Finding[] | undefined,
+  outcomes: readonly ServiceOutcome[],
   daemon: DaemonState,
 ): TaskObject[] {
-  const crashing = new Set(
-    findings?.filter(({ kind }) => CRASHES.includes(kind)).map(({ object }) => object.id) ??
-      tasks.filter(({ Status }) => Status.State === 'failed').map(({ ServiceID }) => ServiceID),
-  );
+  const crashing = new Set(outcomes.filter(({ hasCrashed }) => hasCrashed).map(({ id }) => id));
   return tasks.filter(
-    (task) => isRunning(task, daemon) && !task.JobIteration && !crashing.has(task.ServiceID),
+    (task) => isRunning(task, daemon) && !task.JobIteration && !crashing.has(task.ServiceID ?? ''),
   );
 }
 

@@ -1,5 +1,5 @@
 import type { NodeObject, TaskObject } from '../../../../common/api/docker/objects.ts';
-import type { Finding } from '../../../../common/api/health/findings.ts';
+import type { ServiceOutcome } from '../../../../common/api/health/outcome.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { retry } from '../../../../common/async/retry.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
@@ -25,8 +25,7 @@ export interface ClusterDriver {
   /** A linearizable read; through `via` if that is a manager, which shows that it has caught up. */
   nodes(via?: Member): Promise<readonly NodeObject[]>;
   tasks(member: Member): Promise<readonly TaskObject[]>;
-  /** Undefined if the managers' release has none. */
-  findings(): Promise<readonly Finding[] | undefined>;
+  outcomes(): Promise<readonly ServiceOutcome[]>;
   daemon(member: Member): Promise<DaemonState>;
   /** Installs the package unless it is installed, starts its daemon, and unlocks it. */
   upgrade(member: Member): Promise<void>;
@@ -99,7 +98,7 @@ interface Baseline {
 
 async function baseline({ driver }: Rollout, member: Member): Promise<Baseline> {
   const daemon = await driver.daemon(member);
-  const tasks = tasksToKeep(await driver.tasks(member), await driver.findings(), daemon);
+  const tasks = tasksToKeep(await driver.tasks(member), await driver.outcomes(), daemon);
   return { tasks, containers: daemon.containers };
 }
 

@@ -1,10 +1,10 @@
 import type { Info, NodeObject, TaskObject } from '../../../../common/api/docker/objects.ts';
-import type { Diagnosis, Finding } from '../../../../common/api/health/findings.ts';
+import type { ServiceOutcome } from '../../../../common/api/health/outcome.ts';
 import { splitOnce } from '../../../../common/base/text.ts';
 import { VERSION } from '../../../../common/base/version.ts';
 import { PROVISION_LIMITS } from '../../../../common/limits/provision.ts';
 import { CliError } from '../../../base/cli-error.ts';
-import { ignoreNotFound } from '../../../client/client.ts';
+import { currentOutcomes } from '../../../service/progress/outcome.ts';
 import type { ServerPackage } from '../../release/server-package.ts';
 import {
   installPackage,
@@ -180,8 +180,8 @@ export class SshDriver implements ClusterDriver {
     return this.managers.get(`/tasks?filters=${JSON.stringify({ node: [node.ID] })}`);
   }
 
-  async findings(): Promise<readonly Finding[] | undefined> {
-    return (await this.managers.get<Diagnosis>('/findings').catch(ignoreNotFound))?.findings;
+  outcomes(): Promise<readonly ServiceOutcome[]> {
+    return currentOutcomes(this.managers);
   }
 
   async daemon(member: Member): Promise<DaemonState> {

@@ -1,4 +1,5 @@
 // The fields of the swarm, its nodes and its diagnostics.
+
 import type { Caller } from '../../../../common/api/access/roles.ts';
 import type { DrainStatus } from '../../../../common/api/cluster/maintenance.ts';
 import type { DashboardLogin } from '../../../../common/api/dashboard.ts';
@@ -6,6 +7,7 @@ import type { NodeObject, Swarm, SwarmInfo } from '../../../../common/api/docker
 import type { AlertObject } from '../../../../common/api/health/alerts.ts';
 import type { TraceVerdict } from '../../../../common/api/health/diagnostics.ts';
 import type { Diagnosis, Finding } from '../../../../common/api/health/findings.ts';
+import type { Outcome } from '../../../../common/api/health/outcome.ts';
 import type { NodeReading } from '../../../../common/api/health/usage.ts';
 import type { versionToApi } from '../../convert/cluster/system.ts';
 import type { eventToApi } from '../../events/event.ts';
@@ -39,6 +41,23 @@ const cluster = {
     DataPath: 'Filter Encryption',
   },
   DataPathStatus: { $: 'Filter Encryption', Waiting: { $: 'NodeID Reason', Message: message } },
+} as const;
+
+const finding = {
+  [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
+  $: 'kind severity culprit actions serving graceMs since',
+  object: objectRef,
+  summary: message,
+  details: message,
+  advice: message,
+  remedies: {
+    $: 'action setting cost placeholder',
+    command: message,
+    deploy: { $: 'stack flags', edits: { $: 'path port', value: message } },
+  },
+  task: { $: 'id name node sidecar exitCode containerId', error: message },
+  logs: unless('logs', omit),
+  logsError: unless('logs', omit),
 } as const;
 
 export const CLUSTER_FIELDS = {
@@ -112,21 +131,17 @@ export const CLUSTER_FIELDS = {
     object: objectRef,
     status: message,
     checks: { $: 'name state', summary: message },
-    findings: {
-      [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
-      $: 'kind severity culprit serving graceMs since',
-      object: objectRef,
-      summary: message,
-      details: message,
-      advice: message,
-      remedies: {
-        $: 'action setting cost placeholder',
-        command: message,
-        deploy: { $: 'stack flags', edits: { $: 'path port', value: message } },
-      },
-      task: { $: 'id name node sidecar exitCode containerId', error: message },
-      logs: unless('logs', omit),
-      logsError: unless('logs', omit),
+    findings: finding,
+  }),
+  outcome: fieldsOf<Outcome>()({
+    $: 'state since',
+    services: {
+      $: 'id name isJob state reason graceMs stableInMs done total serving hasCrashed',
+      message,
+      cause: finding,
+      warnings: finding,
+      update: finding,
+      cutRequests: finding,
     },
   }),
   usage: fieldsOf<{ nodes: NodeReading[] }>()({

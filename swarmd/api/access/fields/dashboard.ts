@@ -13,7 +13,7 @@ export const DASHBOARD_FIELDS = fieldsOf<Rows & { other: Exclude<StateMessage, R
   nodes:
     'id name role availability state isDraining address manager version cpus memoryBytes labels',
   services: {
-    $: `id name stack image mode running desired completed upToDate isStopped canRollBack updatedAt
+    $: `id name stack image mode running desired completed progress upToDate isStopped canRollBack updatedAt
       networkIds isSleeping routes`,
     autoscale: 'min max',
     canary: 'id share awaitsPromotion',

@@ -13,6 +13,7 @@ import { completeGroupOf } from '../../../../common/data/backups/groups.ts';
 import type { StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
 import {
   homeCopies,
+  isCompletedOwner,
   isForTarget,
   nodeName,
   ownerName,
@@ -152,6 +153,7 @@ export function slotsUsing(tx: ReadTx, volumes: readonly string[], nodeId: strin
     .filter((claim) => !nodeId || claim.nodeId === nodeId)
     .flatMap((claim) => usesOf(tx, claim))
     .filter(({ service }) => service.spec?.mode?.$case === 'replicated')
+    .filter(({ owner }) => !isCompletedOwner(tx, owner))
     .map(({ owner }) => [ownerName(owner), { Service: owner.service, Slot: owner.slot }] as const);
   return [...new Map(owners).values()];
 }

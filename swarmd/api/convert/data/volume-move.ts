@@ -1,5 +1,11 @@
 import type { VolumeMoveObject } from '../../../../common/api/data/volume-move.ts';
-import { nodeName, ownerName, phaseName, type ReadTx } from '../../../../manager/index.ts';
+import {
+  isCompletedOwner,
+  nodeName,
+  ownerName,
+  phaseName,
+  type ReadTx,
+} from '../../../../manager/index.ts';
 import type { VolumeMove, VolumeMoveProgress } from '../../../../proto/gen/swarm/objects.ts';
 import { rfc3339 } from '../../http/time.ts';
 
@@ -13,7 +19,7 @@ export function volumeMoveToApi(tx: ReadTx, move: VolumeMove): VolumeMoveObject 
     From: node(move.fromNodeId),
     To: node(move.toNodeId),
     Phase: phaseName(move),
-    Slots: move.slots.map(ownerName),
+    Slots: move.slots.filter((owner) => !isCompletedOwner(tx, owner)).map(ownerName),
     ...(move.progress ? { Progress: progressToApi(move.progress) } : {}),
     ...(move.error ? { Error: move.error } : {}),
     NeedsCleanup: move.needsCleanup,

@@ -1,11 +1,16 @@
-import { isRunnable, type ReadTx, stableVersionOf } from '../../../../manager/index.ts';
+import {
+  completedSlots,
+  isRunnable,
+  type ReadTx,
+  stableVersionOf,
+} from '../../../../manager/index.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import type { ServiceCounts } from '../../convert/services/service.ts';
 
 /**
  * How many tasks of a service run, should run, and are complete. A task that is to be stopped does
- * not count as running, although it may still be. Only jobs complete tasks, and only those of the
+ * not count as running, although it may still be. Of a job, only the tasks of the
  * current iteration count. A canary's tasks are extra.
  */
 export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
@@ -17,7 +22,10 @@ export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
   return {
     RunningTasks: wanted.filter(isIn(TaskState.RUNNING)).length,
     DesiredTasks: service.stopped ? 0 : desired(stableVersionOf(service), tasks, wanted),
-    CompletedTasks: iteration === undefined ? 0 : tasks.filter(isIn(TaskState.COMPLETE)).length,
+    CompletedTasks:
+      iteration === undefined
+        ? completedSlots(service, tasks)
+        : tasks.filter(isIn(TaskState.COMPLETE)).length,
   };
 }
 

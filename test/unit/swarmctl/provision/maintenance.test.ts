@@ -40,6 +40,7 @@ import {
 } from '../../../../swarmctl/cluster/provision/maintenance/services.ts';
 import { error, type Problem } from '../../../../swarmctl/cluster/provision/plan/problem.ts';
 import { newContext } from '../../../../swarmctl/contexts/store.ts';
+import { serviceOutcome } from '../outcome-fixture.ts';
 import { clusterOf, fresh, installed, node } from './machines.ts';
 
 /** One word for each of vm1, vm2 and so on: a role, and then any of `+dead`, `+left`, `+no-ssh`. */
@@ -317,18 +318,23 @@ describe('the plan of a reboot', () => {
 describe('the health gate', () => {
   const finding = { kind: 'not-listening', object: { id: 'web' }, summary: 'closed' } as Finding;
 
+  const down = (name: string) =>
+    serviceOutcome(name, { state: 'pending', reason: 'converging', done: 0 });
+
   test('it waits for what a step broke, and not for older faults', () => {
-    const before = serviceFaults([service('broken', 0), service('db'), service('web')], []);
-    const after = serviceFaults(
-      [service('broken', 0), service('db', 0), service('web')],
-      [finding],
-    );
+    const before = serviceFaults([down('broken'), serviceOutcome('db'), serviceOutcome('web')]);
+    const after = serviceFaults([
+      down('broken'),
+      down('db'),
+      serviceOutcome('web', { warnings: [finding] }),
+      serviceOutcome('init', { reason: 'completed' }),
+    ]);
     const texts = newFaults(after, before).map((fault) => `${fault.service}: ${fault.text}`);
     assert.deepEqual(texts, ['db: 0/1 tasks running', 'web: closed']);
   });
 
   test("a resumed run does not excuse the node's own services", () => {
-    const faults = serviceFaults([service('broken', 0), service('db', 0)], []);
+    const faults = serviceFaults([down('broken'), down('db')]);
     const before = unrelatedFaults(faults, [task('db', 1, 'vm1')]);
     assert.deepEqual(
       newFaults(faults, before).map((fault) => fault.service),

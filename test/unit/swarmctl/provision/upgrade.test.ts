@@ -24,6 +24,7 @@ import {
   rollOut,
 } from '../../../../swarmctl/cluster/provision/upgrade/rollout.ts';
 import { VirtualClock } from '../../../support/virtual-clock.ts';
+import { serviceOutcome } from '../outcome-fixture.ts';
 
 const HEALTHY = {
   installed: 'installed 0.2.0',
@@ -90,7 +91,9 @@ async function roll(initial: Changes, effects: Record<string, Changes> = {}) {
       task('running', stateOf(member).desired),
       ...(stateOf(member).hadCrash ? [task('failed', 'shutdown')] : []),
     ],
-    findings: async () => undefined,
+    outcomes: async () => [
+      serviceOutcome('web', { hasCrashed: Object.values(world).some(({ hadCrash }) => hadCrash) }),
+    ],
     daemon: async (member) => ({
       swarm: swarmOf(stateOf(member)),
       invocation: stateOf(member).isRestarting ? `${clock.now()}` : '',

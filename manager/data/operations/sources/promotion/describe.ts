@@ -5,6 +5,7 @@ import { SwarmError } from '../../../../../common/base/errors.ts';
 import { StandbyPromotion_Phase as Phase } from '../../../../../proto/gen/swarm/protection.ts';
 import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { isDown } from '../../../../model/nodes/nodes.ts';
+import { isCompletedOwner } from '../../../../model/services/completed.ts';
 import { ownerName } from '../../../../model/volumes/claims.ts';
 import { runningPromotion, standbyOf } from '../../../../model/volumes/copies/standby.ts';
 import type { ReadTx } from '../../../../store/types.ts';
@@ -72,7 +73,9 @@ function subject(
   const node = (ID: string) => ({ ID, Name: nodeName(tx, ID) });
   return {
     Volumes: volumes,
-    Slots: slotsOfVolumes(tx, volumes).map(ownerName),
+    Slots: slotsOfVolumes(tx, volumes)
+      .filter((owner) => !isCompletedOwner(tx, owner))
+      .map(ownerName),
     ...(fromNodeId && { From: node(fromNodeId) }),
     To: node(toNodeId),
   };

@@ -29,6 +29,7 @@ const PLANTED =
   /stacks/{id}/spec /jobs/{id} /tasks /configs /volumes /volume-moves /containers/{id}/json /containers/{id}/wait
   /images/{id}/json /images/{id}/history /routes/config rows findings`.split(/\s+/);
 const VARIANTS = [
+  '/outcome?service=a_web&release=1',
   '/findings?object=a_web',
   '/findings?object=host1',
   '/services/a_db?insertDefaults=1',

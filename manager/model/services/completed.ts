@@ -1,0 +1,38 @@
+// Work that was meant to end, and ended with 0.
+
+import { groupBy } from '../../../common/base/group-by.ts';
+import type { Service, Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
+import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
+import type { ReadTx } from '../../store/types.ts';
+import { isExhausted, restartOf } from '../tasks/restart-policy.ts';
+import { byAge, stateOf } from '../tasks/tasks.ts';
+import { slotKey } from './slots.ts';
+
+/** Under the restart condition `any`, a service's task is meant to keep running, so any exit is a failure. */
+export function isCompletedTask(task: Task): boolean {
+  if (stateOf(task) !== TaskState.COMPLETE) return false;
+  const isOfJob = task.desiredState === TaskState.COMPLETE || task.jobIteration !== undefined;
+  return isOfJob || restartOf(task.spec?.restart).condition !== Condition.ANY;
+}
+
+/** For the tasks of a service's slot, oldest first. The reaper keeps the last one. */
+export function isCompletedSlot(slot: readonly Task[]): boolean {
+  const last = slot.at(-1);
+  return last !== undefined && isCompletedTask(last) && isExhausted(slot);
+}
+
+/** The number of completed slots of a service that is no job, given all its tasks. */
+export function completedSlots(service: Service, tasks: readonly Task[]): number {
+  if (!tasks.some(isCompletedTask)) return 0;
+  const stable = tasks.filter(({ canary }) => !canary).sort(byAge);
+  return [...groupBy(stable, (task) => slotKey(service, task)).values()].filter(isCompletedSlot)
+    .length;
+}
+
+/** An operation on its volume neither stops nor starts such a slot. */
+export function isCompletedOwner(tx: ReadTx, { service: name, slot }: VolumeOwner): boolean {
+  const [service] = tx.find('service', { name });
+  const tasks = service ? tx.find('task', { slot: { serviceId: service.id, slot } }) : [];
+  return isCompletedSlot(tasks.toSorted(byAge));
+}
