@@ -63,9 +63,9 @@ export function checkTopLevelKeys(stack: Pick<StackScope, 'project' | 'loaded' |
 }
 
 function visit(value: unknown, { rule, children }: KeyNode, path: string, report: Report): void {
-  if (rule && rule.outcome !== 'honoured' && !isOff(value)) {
+  if (rule && !isOff(value)) {
     if (rule.outcome === 'warning') report.warn(rule.text);
-    else report.refuse(rule.text);
+    else if (rule.outcome === 'refused') report.refuse(rule.text);
   }
   if (children.size === 0 || typeof value !== 'object' || value === null) return;
   const wildcard = ['*', '[]'].find((step) => children.has(step));

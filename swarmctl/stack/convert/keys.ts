@@ -6,8 +6,8 @@
 import { VERSION_IGNORED } from '../../compose/compose-error.ts';
 
 export interface KeyRule {
-  /** A warning or a refusal covers the keys below it too. */
-  readonly outcome: 'honoured' | 'warning' | 'refused';
+  /** Any outcome but `honoured` covers the keys below it too. */
+  readonly outcome: 'honoured' | 'ignored' | 'warning' | 'refused';
   /** Paths below the section, separated by spaces. `*` is any name, and `[]` any list entry. */
   readonly keys: string;
   /** The effect, or the message. */
@@ -24,6 +24,8 @@ const rule =
   (outcome: KeyRule['outcome']) =>
   (keys: string, text: string): KeyRule => ({ outcome, keys, text });
 const honour = rule('honoured');
+/** For a key whose absence the application cannot notice. */
+const ignore = rule('ignored');
 const warn = rule('warning');
 const refuse = rule('refused');
 
@@ -114,8 +116,8 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         `${under('secrets[]', FILE_REFERENCE)} ${under('configs[]', FILE_REFERENCE)}`,
         'read-only files',
       ),
-      warn('attach', 'ignored: a deploy does not follow logs'),
-      warn('develop', 'ignored: files are not watched; deploy again after a change'),
+      ignore('attach', 'a deploy does not follow logs'),
+      ignore('develop', 'files are not watched; deploy again after a change'),
       warn(
         'pull_policy pull_refresh_after',
         'ignored: each deploy builds what has `build`, and nodes pull the images that they lack',
@@ -134,8 +136,8 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         under('ports[]', 'target published protocol host_ip mode name'),
         'published on every node, unless `mode` is `host`',
       ),
-      warn('ports[].app_protocol', 'ignored: ports are balanced per connection'),
-      warn('expose', "has no effect: all ports are open to the service's networks"),
+      ignore('ports[].app_protocol', 'ports are balanced per connection'),
+      ignore('expose', "all ports are open to the service's networks"),
       honour('container_name links', "an alias on the named service's networks"),
       warn('external_links', 'ignored: join the network of that service, and use its name'),
       honour(
@@ -167,7 +169,7 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         under('volumes[].bind', 'propagation create_host_path recursive'),
         "apply to a path on the task's node",
       ),
-      warn('volumes[].bind.selinux', 'ignored: nodes set no SELinux labels'),
+      ignore('volumes[].bind.selinux', 'nodes set no SELinux labels'),
       honour(
         `${under('volumes[].volume', 'labels nocopy subpath')} ${under('volumes[].tmpfs', 'size mode')} tmpfs`,
         'as in Compose',

@@ -105,9 +105,7 @@ export class Networks {
   #convert(key: string, Name: string, network: Network): StackNetwork {
     const report = this.#stack.report.at('networks', key);
     const { driver = 'overlay', driver_opts = {}, enable_ipv6: ipv6, ipam = {} } = network;
-    if (driver === 'bridge') {
-      report.at('driver').warn('becomes an overlay network, so that it spans nodes');
-    } else if (driver !== 'overlay') {
+    if (driver !== 'bridge' && driver !== 'overlay') {
       report
         .at('driver')
         .refuse(`the driver ${driver} is not supported: use overlay, or network_mode: host`);

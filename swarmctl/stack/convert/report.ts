@@ -1,13 +1,16 @@
 import { InvalidArgumentError } from 'commander';
 import { errorMessage, isSwarmError } from '../../../common/base/errors.ts';
+import { truncatedList } from '../../../common/base/text.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ComposeError } from '../../compose/compose-error.ts';
 import type { LoadedProject, ModelPath } from '../../compose/project.ts';
 
 const REFUSALS_SHOWN = 100;
+const PLACES_SHOWN = 5;
 
 interface Messages {
-  readonly warnings: Set<string>;
+  /** By cause: the message at its first place, and all its places. */
+  readonly warnings: Map<string, { readonly message: string; readonly places: Set<string> }>;
   readonly refusals: Set<string>;
 }
 
@@ -20,7 +23,7 @@ export class Report {
   constructor(
     locate: LoadedProject['locate'],
     path: ModelPath = [],
-    messages: Messages = { warnings: new Set(), refusals: new Set() },
+    messages: Messages = { warnings: new Map(), refusals: new Set() },
   ) {
     this.#locate = locate;
     this.#path = path;
@@ -32,7 +35,11 @@ export class Report {
   }
 
   warn(text: string): void {
-    this.#messages.warnings.add(this.#format(text));
+    const { warnings } = this.#messages;
+    const cause = `${this.#path.findLast((step) => typeof step === 'string')} ${text}`;
+    const warning = warnings.get(cause) ?? { message: this.#format(text), places: new Set() };
+    warning.places.add(this.#place);
+    warnings.set(cause, warning);
   }
 
   refuse(text: string): undefined {
@@ -66,8 +73,8 @@ export class Report {
 
   /** Returns the warnings, or throws one error with the refusals. */
   finish(): string[] {
-    const { warnings, refusals } = this.#messages;
-    if (refusals.size === 0) return [...warnings];
+    const { refusals } = this.#messages;
+    if (refusals.size === 0) return this.#warnings();
     const lines = [...refusals].slice(0, REFUSALS_SHOWN);
     if (refusals.size > lines.length) lines.push(`… and ${refusals.size - lines.length} more`);
     if (refusals.size > 1) lines.unshift(`the project has ${refusals.size} problems:`);
@@ -75,12 +82,21 @@ export class Report {
   }
 
   asWarnings(): string[] {
-    return [...this.#messages.refusals, ...this.#messages.warnings];
+    return [...this.#messages.refusals, ...this.#warnings()];
+  }
+
+  #warnings(): string[] {
+    return Array.from(this.#messages.warnings.values(), ({ message, places: [, ...others] }) =>
+      others.length > 0 ? `${message} (also ${truncatedList(others, PLACES_SHOWN)})` : message,
+    );
+  }
+
+  get #place(): string {
+    const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
+    return steps.join('').slice(1);
   }
 
   #format(text: string): string {
-    const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
-    return new ComposeError(this.#locate(this.#path), `${steps.join('').slice(1)}: ${text}`)
-      .message;
+    return new ComposeError(this.#locate(this.#path), `${this.#place}: ${text}`).message;
   }
 }

@@ -121,19 +121,21 @@ function inVolume(scope: BindScope, root: string, source: string): Mounted {
   const subpath = pathInVolume(root, source, info?.kind === 'file');
   const copies = maySeed(scope, root) ? seedOf(scope, root, subpath) : [];
   const Subpath = subpath || undefined;
+  // Once the volume is deployed, it has the data and the file is right as it is.
+  const isNews = !bind.read_only && !hasVolumeOf(scope, root);
   if (copies.length === 0) {
-    report.warn(
-      info
-        ? `the volume ${mount.Source} is mounted in place of ${shown}`
-        : `${shown} does not exist, so the volume ${mount.Source} is mounted in its place`,
-    );
+    if (isNews)
+      report.warn(
+        info
+          ? `the volume ${mount.Source} is mounted in place of ${shown}`
+          : `${shown} does not exist, so the volume ${mount.Source} is mounted in its place`,
+      );
     return { mounts: [{ ...mount, VolumeOptions: compact({ ...mount.VolumeOptions, Subpath }) }] };
   }
-  const advice =
-    bind.read_only || hasVolumeOf(scope, root) ? '' : '; add :ro if tasks only read it';
-  report.warn(
-    `${shown} is copied into the volume ${mount.Source}, which keeps what tasks write${advice}`,
-  );
+  if (isNews)
+    report.warn(
+      `${shown} is copied into the volume ${mount.Source}, which keeps what tasks write; add :ro if tasks only read it`,
+    );
   // Nodes expand templates in labels.
   const Labels = stackLabels(stack, {
     [SEED_LABEL]: shownPath(stack, root).replaceAll('{{', '{{"{{"}}'),
@@ -199,23 +201,28 @@ function copied(scope: BindScope, source: string, hidden: readonly string[]): Mo
       const hint = 'Upgrade all nodes, mount a named volume on its directory, or add :ro.';
       throw invalid(`${shown} is empty and writable, but older nodes get read-only copies`, hint);
     }
-    report.warn(
-      `tasks get a read-only copy of ${shown}${bind.read_only ? '' : '; to write to it, mount its directory'}`,
-    );
+    if (!bind.read_only)
+      report.warn(
+        `tasks get a read-only copy of ${shown}: add :ro or, to write to it, mount its directory`,
+      );
     return { copies: copies() };
   }
   const needsMountPoints = bind.read_only && hidden.some((path) => layout.roots.includes(path));
   if (files.every(isPlaceholder) && !needsMountPoints) {
     const mount = volumeMount(scope, source);
-    report.warn(
-      `${shown} ${info ? 'is empty' : 'does not exist'}, so the volume ${mount.Source} is mounted in its place`,
-    );
+    // A missing read-only directory is probably a typo.
+    if (bind.read_only ? !info : !hasVolumeOf(scope, source))
+      report.warn(
+        `${shown} ${info ? 'is empty' : 'does not exist'}, so the volume ${mount.Source} is mounted in its place`,
+      );
     return { mounts: [mount] };
   }
   if (!bind.read_only && !stack.hasOlderNodes) stack.deferred.add(scope.name);
   const until = `${stack.hasOlderNodes ? 'all nodes are upgraded and ' : ''}a deploy replaces the tasks`;
-  const loss = bind.read_only ? '' : `; new files are lost with the task, until ${until}`;
-  report.warn(`tasks get read-only copies of the files in ${shown}${loss}`);
+  if (!bind.read_only)
+    report.warn(
+      `tasks get read-only copies of the files in ${shown}; new files are lost with the task, until ${until}`,
+    );
   // The mode also tells a later deploy that the bind was read-only.
   const TmpfsOptions =
     bind.read_only && !hasWritableTmpfs(scope, bind) ? { Mode: 0o755 } : undefined;

@@ -132,6 +132,7 @@ test('each other key is reported at its place', () => {
     checkKeys(model as Project, report);
     const message = `file:1:2: ${path.replaceAll('*', 'a').replaceAll('[]', '[0]')}: ${text}`;
     if (outcome === 'warning') assert.deepEqual(report.finish(), [message]);
+    else if (outcome === 'ignored') assert.deepEqual(report.finish(), []);
     else assert.throws(() => report.finish(), { message });
   }
 });
