@@ -4,6 +4,7 @@ import type { FunctionComponent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { type Caller, isAllowed } from '../common/api/access/roles.ts';
 import type { Watch } from '../common/api/dashboard.ts';
+import { mergedByCause } from '../common/api/health/by-cause.ts';
 import { ActionHost } from './actions/action.tsx';
 import { logOut, StateStream } from './connection/index.ts';
 import { NewService } from './editor/editor.tsx';
@@ -134,7 +135,9 @@ function Page({ route }: { route: Route }) {
 
 function Navigation({ caller, swarm, current }: { caller: Caller; swarm: Swarm; current: string }) {
   const isAdmin = isAllowed(caller, 'admin', undefined);
-  const problems = swarm.diagnosis?.findings.filter(({ severity }) => severity !== 'info') ?? [];
+  const problems = mergedByCause(swarm.diagnosis?.findings ?? []).filter(
+    ({ severity }) => severity !== 'info',
+  );
   return (
     <nav aria-label="Sections">
       {SECTIONS.filter(({ isAdminOnly }) => isAdmin || !isAdminOnly).map(({ path, title }) => (

@@ -1,5 +1,6 @@
 // The first page: what is wrong, then the size and load of the swarm.
 
+import { mergedByCause } from '../../common/api/health/by-cause.ts';
 import { plural } from '../state/format.ts';
 import { href } from '../state/route.ts';
 import { SEVERITY_TONES, type Tone, taskCounts, tasksTone } from '../state/status.ts';
@@ -13,7 +14,8 @@ import { StackList } from './stacks/stacks.tsx';
 export function Overview() {
   const { diagnosis, isLoaded } = useSwarm();
   if (!diagnosis) return <p aria-busy="true">Loading…</p>;
-  const { findings, omitted, status } = diagnosis;
+  const { omitted, status } = diagnosis;
+  const findings = mergedByCause(diagnosis.findings);
   const problems = findings.filter(({ severity }) => severity !== 'info');
   const badge = problems[0] && {
     tone: SEVERITY_TONES[problems[0].severity],

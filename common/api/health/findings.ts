@@ -115,7 +115,7 @@ export type FindingKind =
   | 'no-route'
   | 'redirect-loop'
   | 'route-errors'
-| 'route-probe-failed'
+  | 'route-probe-failed'
   | 'route-not-loaded'
   | 'route-not-ready'
   // Ownership.
@@ -210,6 +210,10 @@ export interface Finding extends Advice {
   readonly actions?: readonly FindingAction[];
   /** For a task's problem: how long it may last before commands stop waiting, and an outage alerts. */
   readonly graceMs?: number;
+  /** Equal for the findings of one response that share a cause. */
+  readonly cause?: number;
+  /** An earlier finding with this cause states the same for another object. */
+  readonly isRepeat?: boolean;
   /** RFC 3339; absent if the store does not record it. */
   readonly since?: string | undefined;
   /** One line. */

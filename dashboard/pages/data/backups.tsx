@@ -2,6 +2,7 @@
 
 import type { BackupRunObject, BackupTargetObject } from '../../../common/api/data/backups.ts';
 import { hasRunEnded } from '../../../common/api/data/backups.ts';
+import { mergedByCause } from '../../../common/api/health/by-cause.ts';
 import { runTitle } from '../../../common/data/backups/text.ts';
 import { backupSeries, type Series } from '../../state/backups.ts';
 import { percent, shortDuration } from '../../state/format.ts';
@@ -32,7 +33,7 @@ export function Backups() {
   return (
     <>
       <PageHeader title="Backups" />
-      <Findings findings={findings} />
+      <Findings findings={mergedByCause(findings)} />
       {targets ? <TargetList targets={targets} series={series} /> : <Pending error={error} />}
       {targets && (targets[0] || series[0]) && (
         <>

@@ -1,4 +1,5 @@
 // One stack: its services, its deployed file and its revisions.
+import { mergedByCause } from '../../../common/api/health/by-cause.ts';
 import type { StackObject, StackServiceStatus } from '../../../common/api/stacks/stack.ts';
 import { RollBackStack } from '../../actions/stacks.tsx';
 import type { Route } from '../../state/route.ts';
@@ -60,7 +61,7 @@ function Summary({ stack }: { stack: StackObject }) {
   return (
     <>
       {stack.Message && !isExplained && <Banner tone="warn">{stack.Message}</Banner>}
-      <Findings findings={findings} />
+      <Findings findings={mergedByCause(findings)} />
       <List
         noun="services"
         title="Services"

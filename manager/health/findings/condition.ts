@@ -3,6 +3,8 @@ import { KINDS } from '../../model/health/kinds.ts';
 
 /** A finding, with what alerts need to know about it. */
 export interface Condition extends Finding {
+  /** The volume or host that it concerns, which other services may report too. */
+  readonly about?: string | undefined;
   /** The slots that have no answering task because of it. */
   readonly downSlots?: readonly string[];
   /** It is a reason why the service does not serve. */
@@ -27,8 +29,16 @@ export interface Examination
 }
 
 export function toFinding(condition: Condition): Finding {
-  const { downSlots, stopsService, isCrashLoop, isMuted, alertSummary, isUrgent, ...finding } =
-    condition;
+  const {
+    about,
+    downSlots,
+    stopsService,
+    isCrashLoop,
+    isMuted,
+    alertSummary,
+    isUrgent,
+    ...finding
+  } = condition;
   const { culprit, actions } = KINDS[finding.kind];
   return { culprit, ...(actions && { actions }), ...finding };
 }

@@ -14,6 +14,7 @@ import { verdictOf } from '../../model/health/verdict.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { stateOf } from '../../model/tasks/tasks.ts';
 import { stackOf } from '../../store/index-keys.ts';
+import { withCauses } from './causes.ts';
 import { rootFindings } from './certificate-findings.ts';
 import { type Examination, toFinding } from './condition.ts';
 import type { Context } from './context.ts';
@@ -57,7 +58,9 @@ export async function diagnose(
   const rank = ({ severity }: Finding) => SEVERITIES.indexOf(severity);
   const all = [(await pass.step(quorumFinding)) ?? [], result.findings].flat();
   if (target) all.push(...(await pass.step(({ tx }) => hostFindings(tx, target))));
-  const findings = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
+  const shown = all.sort((a, b) => rank(a) - rank(b)).slice(0, FINDING_LIMITS.findings.max);
+  const isOfMany = !target || target.type === 'stack' || target.type === 'node';
+  const findings = isOfMany ? await pass.steps((tx) => withCauses(tx, shown)) : shown;
   // Without a current store, nothing is known about any part.
   const doubts = all.filter(({ kind, object }) => object.type === 'swarm' && KINDS[kind].isUnknown);
   const judge = ({ object, findings, serving }: Examination): PartVerdict => ({

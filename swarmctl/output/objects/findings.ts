@@ -1,3 +1,4 @@
+import { mergedByCause } from '../../../common/api/health/by-cause.ts';
 import {
   type Check,
   checkLabel,
@@ -10,12 +11,22 @@ import { ago } from '../human.ts';
 import { escapeLine } from '../text-output.ts';
 import { wrapped } from '../wrap.ts';
 
-export function diagnosisLines(
-  diagnosis: Diagnosis,
-  now: number,
-): string[] {
-  const { object, status, serving, verdict, checks = [], releases = {}, findings, omitted } = diagnosis;
-const state = isHealthy(diagnosis) ? ' is healthy' : verdict === 'unknown' ? ' is in an unknown state' : '';
+export function diagnosisLines(diagnosis: Diagnosis, now: number): string[] {
+  const {
+    object,
+    status,
+    serving,
+    verdict,
+    checks = [],
+    releases = {},
+    findings,
+    omitted,
+  } = diagnosis;
+  const state = isHealthy(diagnosis)
+    ? ' is healthy'
+    : verdict === 'unknown'
+      ? ' is in an unknown state'
+      : '';
   const note = state || serving === undefined ? '' : `, ${serving ? '' : 'not '}serving`;
   const lines = [escapeLine(`${title(object)}${state}: ${status}${note}`)];
   lines.push(...checks.flatMap(checkLines));
@@ -23,7 +34,7 @@ const state = isHealthy(diagnosis) ? ' is healthy' : verdict === 'unknown' ? ' i
     // A finding gives the cause.
     if (label !== 'Cause') lines.push(...wrappedWithCommands(text, `  ${label}:`.padEnd(13)));
   }
-  for (const finding of findings) {
+  for (const finding of mergedByCause(findings)) {
     const isOwn = finding.object.type === object.type && finding.object.id === object.id;
     lines.push('', ...findingLines(finding, now, { named: !isOwn }));
   }
@@ -34,7 +45,7 @@ const state = isHealthy(diagnosis) ? ' is healthy' : verdict === 'unknown' ? ' i
 
 /** A daemon before 0.4.0 gives no verdict. */
 export function isHealthy({ verdict, findings, serving }: Diagnosis): boolean {
-return verdict ? verdict === 'healthy' : findings.length === 0 && serving !== false;
+  return verdict ? verdict === 'healthy' : findings.length === 0 && serving !== false;
 }
 
 function checkLines({ name, state, summary }: Check): string[] {

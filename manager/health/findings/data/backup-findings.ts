@@ -25,7 +25,10 @@ export function serviceBackupFindings({ tx, now }: Context, service: Service): F
     .filter((volume) => isOwnedBy(tx, volume, object.name))
     .flatMap((volume) => snapshotGroup(tx, volume)?.volumes ?? volume);
   return [...new Set(volumes)].flatMap((volume) =>
-    toFindings(volumeBackupProblems(tx, volume), object, now),
+    toFindings(volumeBackupProblems(tx, volume), object, now).map((one) => ({
+      ...one,
+      about: volume,
+    })),
   );
 }
 

@@ -39,7 +39,7 @@ export function serviceCopyFindings({ tx }: Context, service: Service): Finding[
   const object = serviceRef(service);
   return volumesWithCopies(tx)
     .filter((volume) => isOwnedBy(tx, volume, object.name))
-    .flatMap((volume) => copyProblems(tx, volume))
+    .flatMap((volume) => copyProblems(tx, volume).map((one) => ({ ...one, about: volume })))
     .map((problem) => ({ ...problem, object }));
 }
 

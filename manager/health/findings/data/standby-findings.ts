@@ -52,7 +52,7 @@ function findings(
     .filter(({ id, standby }) => standby && selects(id))
     .flatMap(({ id }) => reportedGroup(tx, id).slice(0, 1));
   return [...new Set(leads)]
-    .flatMap((volume) => standbyProblems(context, volume))
+    .flatMap((volume) => standbyProblems(context, volume).map((one) => ({ ...one, about: volume })))
     .map((problem) => ({ ...problem, object }));
 }
 

@@ -26,9 +26,10 @@ export function moveFindings(context: Context, service: Service): Finding[] {
     tx.get('claim', claimId(fromNodeId, volume))?.owners.some((owner) => owner.service === name);
   const moves = [...tx.all('move')].filter(isOwn).sort(byLastWrite);
   const bySource = groupBy(moves, ({ fromNodeId, volumes }) => `${fromNodeId}/${volumes[0]}`);
-  return [...bySource.values()].flatMap((attempts) => {
+  return [...bySource].flatMap(([about, attempts]) => {
     const last = attempts.at(-1);
-    return (last && moveFinding(context, service, last)) ?? [];
+    const finding = last && moveFinding(context, service, last);
+    return finding ? { ...finding, about } : [];
   });
 }
 

@@ -54,7 +54,10 @@ export function routeFindings(context: Context, service: Service, serving: Servi
   const entry = entryStatus(tx);
   return [
     ...entryFindings(entry, object),
-    ...certificates.flatMap((certificate) => hostCertificateFinding(tx, certificate, object) ?? []),
+    ...certificates.flatMap((certificate) => {
+      const finding = hostCertificateFinding(tx, certificate, object);
+      return finding ? { ...finding, about: certificate.Host } : [];
+    }),
     ...routes.flatMap((route) => refusalFinding(tx, entry, route, object) ?? []),
     ...unready,
     // Tasks that do not answer explain the errors better.

@@ -45,7 +45,7 @@ const cluster = {
 
 const finding = {
   [STACK]: ({ task }: Finding, reader: Reader) => stackOfTask({ ID: task?.id }, reader),
-  $: 'kind severity culprit actions serving graceMs since',
+  $: 'kind severity cause isRepeat culprit actions serving graceMs since',
   object: objectRef,
   summary: message,
   details: message,
