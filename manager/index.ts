@@ -108,6 +108,8 @@ export type { HostProbes } from './health/findings/hosts/diagnose-host.ts';
 export { dataPathStatus, dataPathWarnings } from './health/findings/nodes/data-path.ts';
 export { ownDiskWarnings, storageWarnings } from './health/findings/nodes/storage-warnings.ts';
 export { resolveTarget } from './health/findings/resolve-target.ts';
+export { probedServices } from './health/findings/routes/site-findings.ts';
+export { checkSite } from './health/findings/routes/site-report.ts';
 export { scaleLimitOf } from './health/findings/services/autoscale-findings.ts';
 export { failedRelease } from './health/findings/services/canary-findings.ts';
 export { describeReleases } from './health/findings/services/describe-releases.ts';
@@ -126,6 +128,7 @@ export { isConntrackFull, isDown, isDrained } from './model/nodes/nodes.ts';
 export { satisfies } from './model/nodes/satisfies.ts';
 export { ownerEntries } from './model/owner-entries.ts';
 export {
+  deployingStack,
   describeOwner,
   type OwnedKind,
   ownershipOf,
@@ -163,6 +166,7 @@ export { defaultOrderOf } from './model/services/update-order.ts';
 export { startAdvice } from './model/serving.ts';
 export { scheduleWarnings } from './model/specs/cron-day-rule.ts';
 export { isJob } from './model/specs/modes.ts';
+export { remedySubject, setTo } from './model/specs/remedy-subject.ts';
 export { localOnlyImagesOf, mapContainers, withKeptCredentials } from './model/specs/sidecars.ts';
 export { nodeChanges, shortImage } from './model/specs/spec-changes.ts';
 export {
@@ -225,5 +229,3 @@ export { explainPlacement } from './workloads/scheduler/explain.ts';
 export { runsOnPlatform } from './workloads/scheduler/filters/platform.ts';
 export { updateDetail } from './workloads/services/operations.ts';
 export { pauseWarnings, releaseWarnings } from './workloads/services/release-warnings.ts';
-export { checkSite } from './health/findings/routes/site-report.ts';
-export { probedServices } from './health/findings/routes/site-findings.ts';

@@ -3,7 +3,7 @@
 import type { Advice, ApiRemedy, RemedyCost } from '../api/health/remedies.ts';
 import { capitalize, shellWord } from '../base/text.ts';
 import { renderCommand } from './commands.ts';
-import { renderOperation, renderRotation } from './operations.ts';
+import { renderOperation, renderRotation, renderVersion } from './operations.ts';
 import type { Remedy, Rendered } from './remedy.ts';
 import { renderSpecChange } from './spec-changes.ts';
 
@@ -79,6 +79,8 @@ function render(remedy: Remedy): Rendered {
   switch (remedy.action) {
     case 'rotate-secret':
       return renderRotation(remedy);
+    case 'use-latest':
+      return renderVersion(remedy);
     case 'set':
     case 'raise':
     case 'change':

@@ -16,6 +16,7 @@ export const COMMANDS: Readonly<Record<CommandAction, CommandRow>> = {
   'run-job': { command: 'job run' },
   'resume-job': { command: 'job resume' },
   'reset-schedule': { command: 'service update --force' },
+  'undo-rollback': { command: 'service rollback', lead: 'undo the rollback with' },
   'promote-canary': { command: 'service promote' },
   'renew-certificate': { command: 'cert renew' },
   'activate-node': { command: 'node update --availability active' },

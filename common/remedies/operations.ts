@@ -1,6 +1,6 @@
 // Operations on services and secrets, whose commands differ for a stack.
 
-import type { Rendered, SecretRemedy, ServiceRemedy } from './remedy.ts';
+import type { Rendered, SecretRemedy, ServiceRemedy, VersionRemedy } from './remedy.ts';
 import { renderSpecChange } from './spec-changes.ts';
 
 const SKIP = '--skip-response-check';
@@ -33,7 +33,7 @@ export function renderOperation({ action, service }: ServiceRemedy): Rendered {
     case 'skip-response-check':
       if (!file) return { text: `repeat the update with ${SKIP}` };
       return file.isDocker
-        ? renderSpecChange({ action: 'set', service, values: { 'response-timeout': '0s' } })
+        ? renderSpecChange({ action: 'set', service, values: { 'response-timeout': '0ms' } })
         : deployAgain(file.stack, SKIP);
     case 'send-login':
       return file ? deployAgain(file.stack, LOGIN) : update(LOGIN);
@@ -47,6 +47,12 @@ export function renderRotation({ secret, stack }: SecretRemedy): Rendered {
         ...deployAgain(stack),
         text: `change the source of secret ${secret} and deploy stack ${stack} again`,
       };
+}
+
+export function renderVersion({ service, kind, name }: VersionRemedy): Rendered {
+  return service.file && !service.file.isDocker
+    ? deployAgain(service.file.stack)
+    : run('service', 'update', `--${kind}-add`, name, service.name);
 }
 
 function run(...args: readonly string[]): Rendered {

@@ -4,7 +4,7 @@ import type { Scalar } from './settings.ts';
 import type { Subject } from './subject.ts';
 
 /** A remedy is data: an action, its object, and any setting. `advise` words it. */
-export type Remedy = SpecRemedy | ServiceRemedy | SecretRemedy | CommandRemedy;
+export type Remedy = SpecRemedy | ServiceRemedy | SecretRemedy | VersionRemedy | CommandRemedy;
 
 /** A `check` of `PATH` is a placeholder. */
 export type RouteChange =
@@ -16,7 +16,11 @@ export type RouteChange =
 export type Values = Readonly<Partial<Record<Scalar, string | number>>>;
 
 /** A change to a service's spec. */
-export type SpecRemedy = { readonly service: Subject } & (
+export type SpecRemedy = {
+  readonly service: Subject;
+  /** The service cannot converge yet, so the command must not wait. */
+  readonly detaches?: boolean;
+} & (
   | { readonly action: 'set'; readonly values: Values }
   /** The user chooses the value. */
   | { readonly action: 'raise' | 'change'; readonly setting: Scalar }
@@ -71,6 +75,14 @@ export interface SecretRemedy {
   readonly stack: string | undefined;
 }
 
+/** Gives a service the latest version of a secret or config. */
+export interface VersionRemedy {
+  readonly action: 'use-latest';
+  readonly service: Subject;
+  readonly kind: 'secret' | 'config';
+  readonly name: string;
+}
+
 /** A command that is the same for stacks and plain services. */
 export interface CommandRemedy {
   readonly action: CommandAction;
@@ -81,6 +93,7 @@ export type CommandAction =
   | 'run-job'
   | 'resume-job'
   | 'reset-schedule'
+  | 'undo-rollback'
   | 'promote-canary'
   | 'renew-certificate'
   | 'activate-node'

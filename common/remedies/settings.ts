@@ -1,6 +1,7 @@
 // The flag and the Compose key of each setting that advice names.
 
 import type { ComposeEdit } from '../api/health/remedies.ts';
+import { shellWord } from '../base/text.ts';
 import { RESPONSE_TIMEOUT_LABEL } from '../edge/routes/response-timeout.ts';
 import { ROUTES_LABEL } from '../edge/routes/route.ts';
 import { CRON_LABELS } from '../formats/cron/labels.ts';
@@ -156,4 +157,21 @@ export function settingName(subject: Subject, setting: Setting): string {
   return [...ownerIn(file, subject, setting), ...keyIn(file, setting)]
     .map((part) => (`${part}`.includes('.') ? `"${part}"` : part))
     .join('.');
+}
+
+/** Adds an entry to a list of a service that may be a stack's. */
+export function forAnyService(
+  setting: 'routes' | 'ports' | 'networks',
+  entry: string,
+  service = 'SERVICE',
+): string {
+  const { flag, path } = SETTINGS[setting];
+  const args = `${flag}-add ${shellWord(entry)} ${service}`;
+  return `"swarmctl service update ${args}", or for a stack's service put it under ${path.join('.')} in the Compose file and deploy again`;
+}
+
+/** For a refused request, which the user repeats with this change. */
+export function withoutPolicy(subject: Subject, policy: 'canary' | 'autoscale'): string {
+  const name = settingName(subject, policy);
+  return `remove the ${policy} policy (${subject.file ? name : `"${name} none"`})`;
 }

@@ -2,10 +2,11 @@
 
 import type { ComposeEdit } from '../api/health/remedies.ts';
 import { formatRoute } from '../edge/routes/format.ts';
-import { routeTexts } from '../edge/routes/label.ts';
+import { storedRoutes } from '../edge/routes/label.ts';
 import type { Route } from '../edge/routes/route.ts';
 import { routeName } from '../edge/routes/route.ts';
 import { CRON_LABELS } from '../formats/cron/labels.ts';
+import { withoutVersion } from '../workloads/file-versions.ts';
 import type { PortEntry, Rendered, RouteChange, SpecRemedy } from './remedy.ts';
 import type { Scalar, Setting } from './settings.ts';
 import { keyIn, ownerIn, SETTINGS, settingName } from './settings.ts';
@@ -32,19 +33,21 @@ export function renderSpecChange(remedy: SpecRemedy): Rendered {
     ...(placeholder && { placeholder }),
     ...(scopes.some((scope) => scope !== 'service') && { cost: 'replaces-tasks' as const }),
   };
+  const detach = remedy.detaches ? ['-d'] : [];
   if (file) {
     const text = `${changes.map((one) => one.text).join(' and ')} in the Compose file and deploy again`;
     const edits = changes.flatMap((one) => editsOf(file, service, one));
-    return { ...facts, text, deploy: { stack: file.stack, edits, flags: [] } };
+    return { ...facts, text, deploy: { stack: file.stack, edits, flags: detach } };
   }
   const noun = setting?.replaceAll('-', ' ');
   // No flag reaches a sidecar.
   if (sidecar && scopes.includes('container'))
     return { ...facts, text: `${remedy.action} the ${noun} of sidecar ${sidecar} through the API` };
+
   const args =
     setting === 'replicas' && changes.length === 1
-      ? ['scale', `${name}=${edit?.value}`]
-      : ['update', ...changes.flatMap(({ flags }) => flags), name];
+      ? ['scale', ...detach, `${name}=${edit?.value}`]
+      : ['update', ...detach, ...changes.flatMap(({ flags }) => flags), name];
   const text = 'setting' in remedy ? `${remedy.action} the ${noun} with` : 'run';
   return { ...facts, text, command: ['swarmctl', 'service', ...args] };
 }
@@ -82,7 +85,7 @@ function changesOf(remedy: SpecRemedy): Change[] {
     }
     case 'add-route':
       return [
-        routeChange(service, `put ${formatRoute(remedy.route)} under ${key('routes')}`, [
+        routeChange(service, `put ${fileRoute(remedy.route)} under ${key('routes')}`, [
           remedy.route,
         ]),
       ];
@@ -132,8 +135,9 @@ function routeChange(
   added: readonly Route[],
   removed?: string,
 ): Change {
-  const all = routeTexts(labels);
-  for (const route of added) all.set(routeName(route), formatRoute(route));
+  const all = new Map(
+    [...storedRoutes(labels), ...added].map((route) => [routeName(route), fileRoute(route)]),
+  );
   if (removed) all.delete(removed);
   const flags = removed
     ? ['--route-rm', removed]
@@ -141,6 +145,13 @@ function routeChange(
   const list = [...all.values()];
   const value = file && keyIn(file, 'routes') === SETTINGS.routes.portable ? list.join(' ') : list;
   return { setting: 'routes', text, flags, edit: { value: list.length > 0 ? value : null } };
+}
+
+/** A stored route names versions of its secrets, which in a file would keep later ones from it. */
+function fileRoute(route: Route): string {
+  const series = (secret: Route['cert']) =>
+    secret && { ...secret, name: withoutVersion(secret.name) };
+  return formatRoute({ ...route, cert: series(route.cert), basicAuth: series(route.basicAuth) });
 }
 
 function publishFlag({ published, isHostMode }: PortEntry, target: string): string[] {

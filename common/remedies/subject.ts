@@ -46,8 +46,12 @@ export function subjectFrom(facts: ServiceFacts): Subject {
 }
 
 /** For clients, which cannot tell which CLI deployed a stack. */
-export function apiSubject({ Name = '', Labels = {}, TaskTemplate }: ServiceSpec): Subject {
-  const aliases = TaskTemplate.Networks?.flatMap(({ Aliases = [] }) => Aliases) ?? [];
+export function apiSubject({
+  Name = '',
+  Labels = {},
+  TaskTemplate,
+}: Partial<ServiceSpec>): Subject {
+  const aliases = TaskTemplate?.Networks?.flatMap(({ Aliases = [] }) => Aliases) ?? [];
   return subjectFrom({ name: Name, labels: Labels, aliases });
 }
 

@@ -27,6 +27,11 @@ export function versionPrefix(base: string): string {
   return base.slice(0, STEM_LENGTH);
 }
 
+/** The name of a version without its suffix. */
+export function withoutVersion(name: string): string {
+  return name.replace(/\.v\d+$/, '');
+}
+
 /** Whether `nextVersion` could give a later version of `base` this name. */
 export function isVersionName(base: string, name: string): boolean {
   const prefix = versionPrefix(base);

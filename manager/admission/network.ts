@@ -79,7 +79,9 @@ function validateBridge({ ingress, ipam, ipv6Enabled }: NetworkSpec): void {
   if (ingress) throw invalid('the ingress network requires the overlay driver, not bridge');
   const ipv6 = ipam?.configs.find(({ subnet }) => subnet.includes(':'));
   if (ipv6Enabled && !ipv6)
-    throw invalid('swarm-scoped bridge networks support IPv4 only: omit --ipv6');
+    throw invalid(
+      'swarm-scoped bridge networks support IPv4 only: omit --ipv6, or enable_ipv6 in a Compose file',
+    );
   if (ipv6)
     throw invalid(
       `the subnet ${ipv6.subnet} is IPv6, and swarm-scoped bridge networks support IPv4 only`,

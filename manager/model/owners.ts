@@ -1,7 +1,7 @@
 // Ownership says who may change and use an object. Membership (`stackOf`) says which stack lists it.
 
 import { SHARED_LABEL } from '../../common/api/access/roles.ts';
-import type { Task } from '../../proto/gen/swarm/objects.ts';
+import type { Config, Task } from '../../proto/gen/swarm/objects.ts';
 import { Owner } from '../../proto/gen/swarm/owners.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { ObjectTypes, ReadTx, Selector } from '../store/types.ts';
@@ -88,4 +88,10 @@ export function existingStacks(tx: ReadTx): Set<string> {
     for (const object of tx.all(kind)) names.add(owningStack(kind, object) ?? '');
   names.delete('');
   return names;
+}
+
+/** The stack whose deploys make the versions of a secret or config, so that it cannot be rotated. */
+export function deployingStack(file: Config): string | undefined {
+  const stack = stackOf('config', file);
+  return stack === owningStack('config', file) ? stack : undefined;
 }

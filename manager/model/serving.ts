@@ -1,9 +1,10 @@
 // Which of a service's tasks answer.
 
+import type { Advice } from '../../common/api/health/remedies.ts';
 import { isRouted, routedPortsOf, usesIngress } from '../../common/edge/routed-ports.ts';
+import { advise } from '../../common/remedies/advise.ts';
 import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
@@ -11,7 +12,7 @@ import { unreachablePeersOf } from './nodes/unreachable-peers.ts';
 import { completedSlots } from './services/completed.ts';
 import { isOld } from './services/dirty.ts';
 import { isJob, replicasOf } from './specs/modes.ts';
-import { nameOf } from './specs/specs.ts';
+import { operation, setTo } from './specs/remedy-subject.ts';
 import { byAge, isRunnable, isRunning } from './tasks/tasks.ts';
 
 /** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
@@ -118,9 +119,9 @@ function hasCompleted(service: Service, tasks: readonly Task[]): boolean {
   return !tasks.some(isRunnable) && completedSlots(service, tasks) > 0;
 }
 
-export function startAdvice(service: Service): string {
-  const stack = stackOf('service', service);
-  return `To start it: "swarmctl stack start -p ${stack} ${nameOf(service.spec)}".`;
+/** For a service that is stopped, or scaled to 0. */
+export function startAdvice(service: Service): Advice {
+  return advise`To start it: ${service.stopped ? operation('start', service) : setTo(service, { replicas: 1 })}.`;
 }
 
 /** Oldest first. */

@@ -1,6 +1,8 @@
 import type { ServiceObject } from '../../common/api/docker/objects.ts';
 import type { ServicePlan } from '../../common/api/stacks/stack.ts';
 import { RELEASES_FEATURE_LEVEL } from '../../common/api/workloads/releases.ts';
+import { wording } from '../../common/remedies/advise.ts';
+import { apiSubject } from '../../common/remedies/subject.ts';
 import { CliError } from '../base/cli-error.ts';
 import { ApiError } from '../client/client.ts';
 import type { RestoreAccessFlag } from '../options/restore-access.ts';
@@ -66,5 +68,5 @@ function noTargetHint({ Spec, UpdateStatus, Releases }: ServiceObject): string {
     : 'It has no update to undo.';
   return Releases?.Accepted?.AcceptedAt
     ? `${cause} To restore the release before the accepted one, run "swarmctl service rollback --release ${Spec.Name}".`
-    : `${cause} To run another version, use "swarmctl service update --image IMAGE ${Spec.Name}".`;
+    : `${cause} To run another version, ${wording({ action: 'change', setting: 'image', service: apiSubject(Spec) })}.`;
 }

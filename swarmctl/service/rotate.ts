@@ -7,6 +7,8 @@ import { storedRoutes } from '../../common/edge/routes/label.ts';
 import { ROUTES_LABEL } from '../../common/edge/routes/route.ts';
 import { mapRouteSecrets, routeSecrets } from '../../common/edge/routes/secrets.ts';
 import { hasSchedule } from '../../common/formats/cron/labels.ts';
+import { wording } from '../../common/remedies/advise.ts';
+import { apiSubject } from '../../common/remedies/subject.ts';
 import { versionOf } from '../../common/workloads/file-versions.ts';
 import { containerSpecsOf } from '../../common/workloads/options/sidecars.ts';
 import { CliError } from '../base/cli-error.ts';
@@ -50,8 +52,9 @@ export async function rotate(
   const outdated = services.filter(({ Spec }) => uses(Spec, kind, rotation.older));
   for (const { Spec } of outdated.filter(({ Spec }) => runsOnUpdate(Spec))) {
     const { base } = versionOf(namedFile(rotation.latest));
+    const remedy = wording({ action: 'use-latest', service: apiSubject(Spec), kind, name: base });
     context.err.write(
-      `WARNING: job ${Spec.Name} keeps its version, since an update would run it again. To do so, use "service update --${kind}-add ${base}".\n`,
+      `WARNING: job ${Spec.Name} keeps its version, since an update would run it again. To do so, ${remedy}.\n`,
     );
   }
   const updated: ServiceObject[] = [];

@@ -1,4 +1,6 @@
 import type { ServiceObject } from '../../common/api/docker/objects.ts';
+import { settingName } from '../../common/remedies/settings.ts';
+import { apiSubject } from '../../common/remedies/subject.ts';
 import type { Context } from '../output/context.ts';
 
 /** An answer to a request that creates or updates a service. */
@@ -17,8 +19,9 @@ export function printServiceWarnings(context: Context, services: readonly Servic
   }
 }
 
-export function sleepingText({ Spec: { Name } }: ServiceObject): string {
-  return `service ${Name} is sleeping and has no task: a request to its route wakes it ("swarmctl route ls -f service=${Name}"), and min=1 in --autoscale keeps it awake`;
+export function sleepingText({ Spec }: ServiceObject): string {
+  const { Name } = Spec;
+  return `service ${Name} is sleeping and has no task: a request to its route wakes it ("swarmctl route ls -f service=${Name}"), and min=1 in ${settingName(apiSubject(Spec), 'autoscale')} keeps it awake`;
 }
 
 /** Explains an empty list of tasks or logs. */

@@ -41,7 +41,7 @@ export function parseCronLabels(labels: Labels = {}, dayRule?: DayRule): CronSet
   if (expression === undefined) {
     throw invalid(
       `the label ${keys[0]} requires a schedule`,
-      `Set --schedule, or the label ${CRON_LABELS.schedule}.`,
+      `Give the job a schedule, which is stored in the label ${CRON_LABELS.schedule}.`,
     );
   }
   const read = <T>(

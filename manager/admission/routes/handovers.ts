@@ -1,8 +1,8 @@
 import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
-import { shellWord } from '../../../common/base/text.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL, routeName } from '../../../common/edge/routes/route.ts';
 import { targetKey, targetOf } from '../../../common/edge/routes/target.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import type { RouteClaim, Service } from '../../../proto/gen/swarm/objects.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
 import {
@@ -17,6 +17,7 @@ import {
 import { routesOf, type ServiceRoute } from '../../model/routes/hosts.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
 import { changesRelease } from '../../model/routes/task-targets.ts';
+import { remedySubject } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requireLevel } from '../feature-gate.ts';
@@ -97,6 +98,6 @@ export function refuseDroppingTakenRoutes(service: Service, kept: ReadonlySet<st
   const name = nameOf(service.spec);
   throw failedPrecondition(
     `the rollback would leave route ${route} without a service: ${name} took it from service ${holder}`,
-    `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, run "swarmctl service update --route-rm ${shellWord(route)} ${name}".`,
+    `First hand it back, with --take-routes on a deploy or an update of ${holder}. To take it offline, ${wording({ action: 'remove-route', service: remedySubject(service), name: route })}.`,
   );
 }

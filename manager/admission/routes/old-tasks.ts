@@ -5,6 +5,7 @@ import { failedPrecondition, invalid } from '../../../common/base/errors.ts';
 import { routedPortsOf } from '../../../common/edge/routed-ports.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { matchingRoute } from '../../../common/edge/routes/target.ts';
+import { withoutPolicy } from '../../../common/remedies/settings.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { EndpointSpec, type ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import { UpdateConfig_UpdateOrder as UpdateOrder } from '../../../proto/gen/swarm/types.ts';
@@ -20,6 +21,7 @@ import { activeCanary, splitsRequests, stableVersionOf } from '../../model/servi
 import { changesTasks } from '../../model/services/dirty.ts';
 import { configOf } from '../../model/services/update-config.ts';
 import { servingOf } from '../../model/serving.ts';
+import { remedySubject } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { stopFirstVolume } from '../../model/volumes/local-volumes.ts';
 import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
@@ -106,6 +108,6 @@ function refuseLostRoute(service: Service): void {
   if (!unserved || routesOf(stable.spec).every(stays)) return;
   throw invalid(
     `the old version could not serve ${routeName(unserved)} during the canary: its port changes together with its host, path or access rules`,
-    'Change the port in an update of its own, or update without a canary ("--canary none").',
+    `Change the port in an update of its own, or ${withoutPolicy(remedySubject(service), 'canary')}.`,
   );
 }

@@ -144,7 +144,7 @@ export function admitService(tx: WriteTx, id: string, write: ServiceWrite, now: 
       admitWritersChange(tx, stored, admitted);
       refuseNew(writersViolations(tx, admitted), stored && writersViolations(tx, stored));
     }
-    admitCanary(stored, admitted);
+    admitCanary(stored, admitted, write.source === 'stack');
     refuseNew(autoscaleViolations(tx, admitted), stored && autoscaleViolations(tx, stored));
   }
   admitFeatures(tx, 'service', { before: stored, after: admitted });

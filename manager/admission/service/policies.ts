@@ -8,6 +8,8 @@ import { parseCronLabels } from '../../../common/formats/cron/settings.ts';
 import { durationMs } from '../../../common/formats/duration.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
+import { wording } from '../../../common/remedies/advise.ts';
+import { settingName, withoutPolicy } from '../../../common/remedies/settings.ts';
 import { formatAutoscale, parseAutoscale } from '../../../common/workloads/policies/autoscale.ts';
 import { parseCanary } from '../../../common/workloads/policies/canary.ts';
 import {
@@ -34,6 +36,7 @@ import { activeCanary, hasStableVersion, stableVersionOf } from '../../model/ser
 import { canaryObstacle } from '../../model/services/canary-obstacle.ts';
 import { changesTasks, isNewRelease } from '../../model/services/dirty.ts';
 import { isJob, replicasOf } from '../../model/specs/modes.ts';
+import { asDeployed, remedySubject, setTo } from '../../model/specs/remedy-subject.ts';
 import { containerOf, mountsIn, nameOf } from '../../model/specs/specs.ts';
 import { isKeptAnonymous, servicePolicy } from '../../model/volumes/local-volumes.ts';
 import { stackOf } from '../../store/index-keys.ts';
@@ -85,7 +88,11 @@ export function policyLabelOf(spec: ServiceSpec | undefined, name: ServicePolicy
 }
 
 /** An obstacle that appeared later, such as an image's volume, refuses the next release but no scale. */
-export function admitCanary(stored: Service | undefined, service: Service): void {
+export function admitCanary(
+  stored: Service | undefined,
+  service: Service,
+  isDeploy: boolean,
+): void {
   const { spec } = service;
   if (!spec?.canary) {
     if (stored && !isNewRelease(stored.spec, spec)) refuseInCanary(stored, 'drop its policy');
@@ -94,9 +101,10 @@ export function admitCanary(stored: Service | undefined, service: Service): void
   if (stored?.spec?.canary && !isNewRelease(stored.spec, spec)) return;
   const obstacle = canaryObstacle(service);
   if (!obstacle) return;
+  const subject = remedySubject(isDeploy ? asDeployed(service) : service);
   throw invalid(
     `service ${nameOf(spec)} cannot have a canary: ${obstacle.reason}`,
-    `${obstacle.remedy}, or remove the canary policy (x-canary, or "--canary none").`,
+    `${obstacle.remedy}, or ${withoutPolicy(subject, 'canary')}.`,
   );
 }
 
@@ -131,7 +139,7 @@ export function withAdmittedCount(
   const sent = replicasOf(spec);
   if (stored && readVersion !== undefined && sent !== undefined) {
     const isChosen = !countsSince(stored, readVersion).includes(sent);
-    if (spec.autoscale && isChosen) throw manualScaleRefusal(spec, spec.autoscale, sent);
+    if (spec.autoscale && isChosen) throw manualScaleRefusal(stored, spec.autoscale, sent);
     if (!spec.autoscale && stored.spec?.autoscale && !isChosen)
       return withReplicas(spec, replicasOf(stored.spec) || 1);
   }
@@ -185,19 +193,20 @@ function countsSince({ spec, meta, autoscaleStatus }: Service, version: number) 
   return [replicasOf(spec), ...decisions.map(({ from }) => from)];
 }
 
-function manualScaleRefusal(spec: ServiceSpec, policy: AutoscalePolicy, count: number): Error {
-  const name = nameOf(spec);
+function manualScaleRefusal(service: Service, policy: AutoscalePolicy, count: number): Error {
+  const name = nameOf(service.spec);
   const min = count || policy.min;
   const idleMs = min === 0 ? policy.idleMs : 0;
   const range = formatAutoscale({ ...policy, min, max: Math.max(min, policy.max), idleMs });
   return invalid(
     `service ${name} is autoscaled between ${policy.min} and ${policy.max} replicas, so its count cannot be set`,
-    `Change min or max with "swarmctl service update --autoscale ${range} ${name}", or turn autoscaling off with "swarmctl service update --autoscale none --replicas ${count} ${name}". With the docker CLI, change the label ${AUTOSCALE_LABEL}.`,
+    `To change min or max, ${wording(setTo(service, { autoscale: range }))}. To turn autoscaling off, ${wording(setTo(service, { autoscale: 'none', replicas: count }))}. With the docker CLI, change the label ${AUTOSCALE_LABEL}.`,
   );
 }
 
 /** Throws SWM_INVALID_ARGUMENT for cron labels that are wrong, or that do not suit the rest of the spec. */
-export function validateCron({ annotations, mode, task }: ServiceSpec): void {
+export function validateCron(spec: ServiceSpec): void {
+  const { annotations, mode, task } = spec;
   // The more lenient rule. An edited schedule is checked again when it gets the other one.
   const settings = parseCronLabels(annotations?.labels, 'legacy');
   if (!settings) return;
@@ -215,7 +224,7 @@ export function validateCron({ annotations, mode, task }: ServiceSpec): void {
   } else if (mode?.$case !== 'globalJob') {
     throw invalid(
       'only a job can have a schedule',
-      'Use --mode cron, or the mode replicated-job or global-job.',
+      `Set ${settingName(remedySubject({ spec }), 'mode')} to replicated-job or global-job.`,
     );
   }
   if (durationMs(task?.restart?.window, 0) > 0) {

@@ -1,11 +1,12 @@
 // A rollback restores each route's target. Who may use the route, and with which secrets, is decided now.
 
-import { shellWord } from '../../../common/base/text.ts';
 import { routedPortsOf } from '../../../common/edge/routed-ports.ts';
 import { formatRoute, formatRoutes } from '../../../common/edge/routes/format.ts';
 import { allowsMore } from '../../../common/edge/routes/ranges.ts';
 import { type Route, routeName } from '../../../common/edge/routes/route.ts';
 import { matchingRoute, targetOf, withTarget } from '../../../common/edge/routes/target.ts';
+import { advise } from '../../../common/remedies/advise.ts';
+import type { Remedy } from '../../../common/remedies/remedy.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { RouteSecret } from '../../../proto/gen/swarm/routes.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -15,6 +16,8 @@ import { routesOf, routesOfHost } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
 import { rollbackSpec } from '../../model/services/autoscale.ts';
 import { changesTasks } from '../../model/services/dirty.ts';
+import type { Deployable } from '../../model/specs/remedy-subject.ts';
+import { remedySubject } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { RollbackKind } from '../rollback-kind.ts';
@@ -85,20 +88,18 @@ export function withRouteChanges(
 }
 
 /** What a rollback to `wanted` has left as it was, with the remedy. */
-export function keptRuleWarnings(
-  wanted: ServiceSpec | undefined,
-  restored: ServiceSpec | undefined,
-): string[] {
-  return routesOf(restored).flatMap((route) => {
+export function keptRuleWarnings(wanted: ServiceSpec | undefined, restored: Deployable): string[] {
+  return routesOf(restored.spec).flatMap((route) => {
     const [name, old] = [routeName(route), namesakeOf(route, routesOf(wanted))];
     if (old && formatRoute(old) === formatRoute(route)) return [];
     const kept = `route ${name} keeps its current access rules and secrets, which a rollback restores only with --restore-access`;
     // The name of a secret stands for its newest version, so no flag leads back to an older one.
     if (old && !isMoreOpen(old, route)) return kept;
-    const command = old
-      ? `"swarmctl service update --route-add ${shellWord(formatRoute(old))} ${nameOf(restored)}"`
-      : `"swarmctl service update --route-rm ${shellWord(name)} ${nameOf(restored)}"`;
-    return `${kept}. To lift them now: ${command}`;
+    const service = remedySubject(restored);
+    const remedy: Remedy = old
+      ? { action: 'add-route', service, route: old }
+      : { action: 'remove-route', service, name };
+    return advise`${kept}. To lift them now: ${remedy}`.advice;
   });
 }
 

@@ -170,7 +170,7 @@ function requireProtectable(
   if (isPerNode) {
     requireLevel(tx, PER_NODE_BACKUPS);
     raiseRequiredLevel(tx, PER_NODE_BACKUPS.level);
-  } else if (copies.length > 1) throw failedPrecondition(severalCopies(tx, volume, copies));
+  } else if (copies.length > 1) throw failedPrecondition(severalCopies(tx, volume, copies).text);
   if (!hasStamps(tx, home.nodeId))
     throw failedPrecondition(
       `node ${nodeName(tx, home.nodeId)} cannot take snapshots`,

@@ -8,6 +8,7 @@ import { groupBy } from '../../../common/base/group-by.ts';
 import { shellWord } from '../../../common/base/text.ts';
 import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
 import { uploadOwner } from '../../../common/docker/images/uploaded-images.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Node, UnrestoredVolume } from '../../../proto/gen/swarm/objects.ts';
 import { NodeRole } from '../../../proto/gen/swarm/types.ts';
@@ -15,6 +16,7 @@ import { splitConstraint } from '../../model/nodes/constraint.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { satisfies } from '../../model/nodes/satisfies.ts';
 import { routeConfigOf } from '../../model/routes/config.ts';
+import { replaceConstraint } from '../../model/specs/remedy-subject.ts';
 import { shortImage } from '../../model/specs/spec-changes.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -71,12 +73,11 @@ function unmetConstraints(tx: ReadTx, node: Node): UnmetConstraint[] {
       .map((one) => ({ Subject, Constraint: one, Remedy: remedyOf(one, change(one)) }));
   const services = [...tx.all('service')].filter(({ stackStamp }) => !stackStamp?.preStartOf);
   return [
-    ...services.flatMap(({ spec }) =>
+    ...services.flatMap((service) =>
       unmet(
-        `service ${nameOf(spec)}`,
-        spec?.task?.placement?.constraints ?? [],
-        (one) =>
-          `run "swarmctl service update -d --constraint-rm ${shellWord(one)} ${nameOf(spec)}"`,
+        `service ${nameOf(service.spec)}`,
+        service.spec?.task?.placement?.constraints ?? [],
+        (one) => wording({ ...replaceConstraint(service, one), detaches: true }),
       ),
     ),
     ...unmet(

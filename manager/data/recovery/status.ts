@@ -2,6 +2,7 @@ import type { RecoveryStatus, RecoveryStep } from '../../../common/api/data/reco
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import { splitDomain, splitReference } from '../../../common/docker/images/reference.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import { type BackupRun, BackupRun_Phase as Phase } from '../../../proto/gen/swarm/backups.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
@@ -11,6 +12,7 @@ import { nodeName } from '../../model/nodes/node-name.ts';
 import { isUpdatePaused } from '../../model/releases/facts.ts';
 import { servingOf } from '../../model/serving.ts';
 import { isJob } from '../../model/specs/modes.ts';
+import { change, operation } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { byAge, isRunnable, isRunning, stateOf } from '../../model/tasks/tasks.ts';
 import { taskVolumes } from '../../model/volumes/claims.ts';
@@ -90,12 +92,12 @@ function dataOutcome(
   const [copy] = wanted.flatMap((task) => lostCopyOfTask(tx, task) ?? []);
   if (copy && awaited.has(copy.volume))
     return { State: 'waiting', Message: `waiting for volume ${copy.volume}` };
-  if (copy) return { State: 'blocked', Message: lostDataObstacle(copy) };
+  if (copy) return { State: 'blocked', Message: lostDataObstacle(copy).text };
   const unplaced = wanted.filter(({ nodeId }) => !nodeId);
   const tasks = service.cronStatus ? [firstTask(service)] : unplaced;
   const volumes = tasks.flatMap((task) => taskVolumes(tx, task));
   const lost = volumes.find(({ name, claim }) => claim && isLostData(claim) && !awaited.has(name));
-  if (lost?.claim) return { State: 'blocked', Message: lostDataObstacle(lost.claim) };
+  if (lost?.claim) return { State: 'blocked', Message: lostDataObstacle(lost.claim).text };
   const volume = volumes.find(({ name }) => awaited.has(name));
   return volume && { State: 'waiting', Message: `waiting for volume ${volume.name}` };
 }
@@ -110,8 +112,8 @@ function healthOutcome(tx: ReadTx, service: Service, options: HealthOptions): Ou
   if (isAsBefore || (state === 'ready' && serves !== false))
     return { State: 'done', Message: serves ? 'running' : 'has no tasks to run' };
   if (isExhausted) {
-    const retry = `"swarmctl service update --force ${nameOf(service.spec)}"`;
-    return { State: 'blocked', Message: `${message}; it is not restarted: run ${retry}` };
+    const retry = wording(operation('restart', service));
+    return { State: 'blocked', Message: `${message}; it is not restarted: ${retry}` };
   }
   const Message = message ?? (desired === 0 ? 'no node is eligible' : 'starting');
   return { State: state === 'failed' ? 'failing' : 'waiting', Message };
@@ -133,6 +135,6 @@ function rejectionsOf(tx: ReadTx, service: Service, since: number): string | und
   const registries = containersIn(last.spec).map(
     ({ image }) => splitDomain(splitReference(image).name).domain,
   );
-  const update = `"swarmctl service update --image IMAGE ${nameOf(service.spec)}"`;
-  return `its tasks are rejected: ${last.status?.err}; if ${[...new Set(registries)].join(' or ')} has lost its image, push that again, or run ${update}`;
+  const update = wording(change(service, 'image'));
+  return `its tasks are rejected: ${last.status?.err}; if ${[...new Set(registries)].join(' or ')} has lost its image, push that again, or ${update}`;
 }

@@ -71,9 +71,3 @@ export function splitRemedy(message: string): { problem: string; advice: string 
   const advice = `${capitalize(remedy)}.`;
   return { problem: message.slice(0, at), advice };
 }
-
-/** A quoted remedy whose flags are computed. */
-export function updateCommand(service: string, flags: string): string {
-  const args = `${flags} ${service}`;
-  return `"swarmctl service update ${args}"`;
-}

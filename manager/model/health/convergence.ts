@@ -269,7 +269,7 @@ function unschedulableSurplus({ spec }: Service, tasks: readonly Task[]): Set<nu
 function splitData(tx: ReadTx, running: readonly Task[]): string | undefined {
   for (const claim of new Set(running.flatMap((task) => pinningClaims(tx, task)))) {
     const rivals = rivalsOf(tx, claim);
-    if (rivals.length > 0) return severalCopies(tx, claim.volume, [claim, ...rivals]);
+    if (rivals.length > 0) return severalCopies(tx, claim.volume, [claim, ...rivals]).text;
   }
   return undefined;
 }

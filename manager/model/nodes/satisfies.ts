@@ -12,6 +12,24 @@ export function satisfies(node: Node, constraints: readonly string[]): boolean {
   return parsed !== undefined && matches(parsed, node);
 }
 
+/** The first constraint that none of `nodes` satisfies, as one with a misspelled hostname. */
+export function unmatchedConstraint(
+  nodes: Iterable<Node>,
+  constraints: readonly string[],
+): string | undefined {
+  const all = [...nodes];
+  return constraints
+    .map((one) => [one])
+    .find((list) => !all.some((node) => satisfies(node, list)))?.[0];
+}
+
+export function unmatchedAdvice(constraint: string): string {
+  const other = /^\s*node\.labels\./i.test(constraint)
+    ? 'label a node with "swarmctl node update --label-add"'
+    : 'join such a node';
+  return `no node matches the constraint ${constraint}: correct it, or ${other}`;
+}
+
 function parse(constraints: readonly string[]): readonly Constraint[] | undefined {
   try {
     return parseConstraints(constraints);

@@ -61,10 +61,7 @@ function noTaskFault(tx: ReadTx, service: Service, now: number): RouteFault {
   const name = nameOf(service.spec);
   if (service.stopped) return failing('the service is stopped', startAdvice(service));
   if (replicasOf(service.spec) === 0) {
-    return failing(
-      'the service is scaled to 0',
-      `To start it: "swarmctl service scale ${name}=1".`,
-    );
+    return failing('the service is scaled to 0', startAdvice(service));
   }
   return isStarting(tx, service, now)
     ? pending(`no task of ${name} is ready yet`)

@@ -1,5 +1,8 @@
+import type { Advice } from '../../../common/api/health/remedies.ts';
+import { advise } from '../../../common/remedies/advise.ts';
+
 /** Why a route does not serve. */
-export interface RouteFault {
+export interface RouteFault extends Advice {
   /** It is expected to pass by itself. */
   readonly isPending: boolean;
   readonly problem: string;
@@ -11,6 +14,6 @@ export function pending(problem: string): RouteFault {
   return { isPending: true, problem, advice: '' };
 }
 
-export function failing(problem: string, advice = ''): RouteFault {
-  return { isPending: false, problem, advice };
+export function failing(problem: string, advice: string | Advice = ''): RouteFault {
+  return { isPending: false, problem, ...advise`${advice}` };
 }

@@ -1,10 +1,9 @@
-import { shellWord } from '../../../common/base/text.ts';
-import { formatRoute } from '../../../common/edge/routes/format.ts';
+import type { Advice } from '../../../common/api/health/remedies.ts';
+import { advise } from '../../../common/remedies/advise.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ListenStatus } from '../../../proto/gen/swarm/types.ts';
-import { stackOf } from '../../store/index-keys.ts';
-import { nameOf } from '../specs/specs.ts';
+import { changeRoutes } from '../specs/remedy-subject.ts';
 import { routesOf } from './hosts.ts';
 
 /** What to do about a routed port that a task has never opened; undefined if its listeners give no clue. */
@@ -12,9 +11,9 @@ export function routedPortRemedy(
   service: Service,
   port: number,
   status: ListenStatus,
-): string | undefined {
+): Advice | undefined {
   if (status.loopback.includes(`${port}/tcp`)) {
-    return 'Configure the server to listen on 0.0.0.0 or [::]: a route does not reach loopback.';
+    return advise`Configure the server to listen on 0.0.0.0 or [::]: a route does not reach loopback.`;
   }
   const routesTo = (spec: ServiceSpec | undefined) =>
     routesOf(spec).filter((route) => route.port === port);
@@ -22,11 +21,6 @@ export function routedPortRemedy(
   const routes = [service.spec, service.previousSpec].map(routesTo).find((some) => some.length > 0);
   const found = [...status.unpublished, ...status.open].find((one) => one.endsWith('/tcp'));
   if (!routes || !found) return undefined;
-  const flags = routes.map(
-    (route) =>
-      `--route-add ${shellWord(formatRoute({ ...route, port: Number.parseInt(found, 10) }))}`,
-  );
-  const args = [...flags, nameOf(service.spec)].join(' ');
-  const file = stackOf('service', service) ? ' Make the same change in the Compose file.' : '';
-  return `If ${found} is the port for clients, route to it instead of ${port}/tcp: "swarmctl service update ${args}".${file}`;
+  const remedy = changeRoutes(service, routes, { port: Number.parseInt(found, 10) });
+  return advise`If ${found} is the port for clients, route to it instead of ${port}/tcp: ${remedy}.`;
 }

@@ -3,12 +3,14 @@
 import { forbidden, type SwarmError } from '../../../common/base/errors.ts';
 import { plural, truncatedList } from '../../../common/base/text.ts';
 import { binarySize } from '../../../common/formats/units.ts';
+import { settingName } from '../../../common/remedies/settings.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { StackUse } from '../../../proto/gen/swarm/stack_limits.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { owningStack } from '../owners.ts';
 import { activeCanary, stableVersionOf } from '../services/canary.ts';
+import { remedySubject } from '../specs/remedy-subject.ts';
 import { nameOf } from '../specs/specs.ts';
 import {
   canaryUse,
@@ -38,8 +40,8 @@ const AMOUNTS: Readonly<Record<Dimension, (amount: number) => string>> = {
 };
 
 const MISSING_LIMITS = {
-  withoutCpuLimit: { of: 'nanoCpus', noun: 'CPU', flag: '--limit-cpu', key: 'cpus' },
-  withoutMemoryLimit: { of: 'memoryBytes', noun: 'memory', flag: '--limit-memory', key: 'memory' },
+  withoutCpuLimit: { of: 'nanoCpus', noun: 'CPU', setting: 'cpu-limit' },
+  withoutMemoryLimit: { of: 'memoryBytes', noun: 'memory', setting: 'memory-limit' },
 } as const;
 
 export function formatAmount(dimension: Dimension, use: StackUse): string {
@@ -102,13 +104,15 @@ export function useRefusal(
       `Scale down or remove a service or job, or have an admin raise the limit with "swarmctl stack limits set ${stack}".`,
     );
   }
-  const { of, noun, flag, key } = MISSING_LIMITS[over];
-  const names = [...changes]
-    .filter(([, spec]) => specUse(tx, spec)[over] > 0)
-    .map(([name, spec]) => (spec?.task?.sidecars ? `${name} and each of its sidecars` : name));
+  const { of, noun, setting } = MISSING_LIMITS[over];
+  const lacking = [...changes].filter(([, spec]) => specUse(tx, spec)[over] > 0);
+  const keys = new Set(lacking.map(([, spec]) => settingName(remedySubject({ spec }), setting)));
+  const names = lacking.map(([name, spec]) =>
+    spec?.task?.sidecars ? `${name} and each of its sidecars` : name,
+  );
   return forbidden(
     `${state(of)}: a ${noun} limit is required for ${truncatedList(names, NAMED_SERVICES_MAX)}`,
-    `Set ${flag}, or deploy.resources.limits.${key} in a Compose file.`,
+    `Set ${truncatedList([...keys], NAMED_SERVICES_MAX)}.`,
   );
 }
 

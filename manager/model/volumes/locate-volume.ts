@@ -22,6 +22,7 @@ import {
 import type { SlotTask } from './local-volumes.ts';
 import { isLostData, lostDataObstacle } from './lost-data.ts';
 import { manyWriterCopies } from './many-writers.ts';
+import type { DataObstacle } from './obstacles.ts';
 import { severalCopies, unheardNode, unreportedNode, unusableCopy } from './obstacles.ts';
 import { claimName } from './resolve-claim.ts';
 
@@ -34,7 +35,7 @@ export type VolumeLocation =
   | { readonly kind: 'near'; readonly copies: Copies }
   /** It gets an empty volume, although these separate copies exist. */
   | { readonly kind: 'new'; readonly copies: Copies }
-  | { readonly kind: 'blocked'; readonly copies: Copies; readonly reason: string };
+  | { readonly kind: 'blocked'; readonly copies: Copies; readonly reason: DataObstacle };
 
 export interface LocatedVolume {
   readonly volume: TaskVolume;
@@ -232,6 +233,6 @@ function exists(tx: ReadTx, name: string): boolean {
   return tx.find('service', { name }).length > 0;
 }
 
-function blocked(copies: Copies, reason: string): VolumeLocation {
+function blocked(copies: Copies, reason: DataObstacle): VolumeLocation {
   return { kind: 'blocked', copies, reason };
 }

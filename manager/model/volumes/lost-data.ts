@@ -1,10 +1,13 @@
 // Data that was lost with the cluster from whose backup this one was recovered.
 
 import { isBindName } from '../../../common/data/volume-stamp.ts';
+import { advise } from '../../../common/remedies/advise.ts';
+import { command } from '../../../common/remedies/commands.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { copyState } from './copy-state.ts';
-import { describeData } from './obstacles.ts';
+import type { DataObstacle } from './obstacles.ts';
+import { dataObstacle, describeData } from './obstacles.ts';
 
 /** A real node ID has no dash. */
 const PREFIX = 'lost-';
@@ -28,13 +31,20 @@ export function isAwaited(claim: VolumeClaim): boolean {
 }
 
 /** `rival` names a copy in this cluster that the same slot has used. */
-export function lostDataObstacle({ id, volume, stamp }: VolumeClaim, rival?: string): string {
+export function lostDataObstacle({ id, volume, stamp }: VolumeClaim, rival?: string): DataObstacle {
   const problem = `${describeData(volume)} was lost with the former cluster`;
-  const release = `"swarmctl volume release ${id}"`;
+  const release = command('release-volume', id);
   if (rival)
-    return `${problem}, but its tasks have used another copy: continue from it with "swarmctl volume adopt ${rival}"`;
-  if (isBindName(volume)) return `${problem}: put its files in place, then run ${release}`;
+    return dataObstacle(
+      `${problem}, but its tasks have used another copy`,
+      advise`continue from it with ${command('adopt-copy', rival)}`,
+    );
+  if (isBindName(volume))
+    return dataObstacle(problem, advise`put its files in place, then go on with ${release}`);
   if (stamp?.origin?.hasOptions)
-    return `${problem}: create it with its driver options, then run ${release}`;
-  return `${problem}: restore it from a backup, or start empty with ${release}`;
+    return dataObstacle(
+      problem,
+      advise`create it with its driver options, then go on with ${release}`,
+    );
+  return dataObstacle(problem, advise`restore it from a backup, or start empty with ${release}`);
 }

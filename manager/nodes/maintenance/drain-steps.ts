@@ -1,5 +1,6 @@
 import type { DrainStatus, DrainStep } from '../../../common/api/cluster/maintenance.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import type { Node, Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../proto/gen/swarm/specs.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
@@ -16,6 +17,7 @@ import {
 import { moveIn } from '../../model/services/slots.ts';
 import { budgetLeft } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
+import { operation } from '../../model/specs/remedy-subject.ts';
 import {
   byAge,
   endedByItself,
@@ -106,7 +108,7 @@ function ownProgress(tx: ReadTx, service: Service, task: Task): Progress | undef
   }
   const name = service.spec?.annotations?.name;
   if (isUpdatePaused(service) && isDirty(service, task, tx.get('node', task.nodeId))) {
-    const hint = `Fix the service with another update, or run "swarmctl service rollback ${name}".`;
+    const hint = `Fix the service with another update, or ${wording(operation('roll-back', service))}.`;
     return blocked("the service's update is paused", hint);
   }
   const last = slot.sort(byAge).at(-1);

@@ -1,6 +1,7 @@
 // What the swarm loses with a node.
 
 import { isBindName } from '../../../common/data/volume-stamp.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
@@ -45,5 +46,5 @@ function remedyFor(tx: ReadTx, { volume, nodeId }: VolumeClaim): string {
   const move = `"swarmctl volume move ${nodeName(tx, nodeId)}/${volume} --to NODE"`;
   if (!isDown(tx.get('node', nodeId))) return `first run ${move}`;
   const recovery = recoveryRemedy(tx, volume);
-  return `start the node and run ${move}${recovery ? `, or ${recovery}` : ''}`;
+  return `start the node and run ${move}${recovery ? `, or ${wording(recovery)}` : ''}`;
 }

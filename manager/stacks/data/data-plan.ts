@@ -148,7 +148,7 @@ function locatedForecast(
   { volume, location }: LocatedVolume,
 ): Forecast {
   const { kind, copies } = location;
-  if (kind === 'blocked') return { outcome: 'blocked', copies, note: location.reason };
+  if (kind === 'blocked') return { outcome: 'blocked', copies, note: location.reason.text };
   if (areRemote(copies)) return { outcome: 'remote' };
   if (volume.isPerNode && (volume.policy === 'prefer' || kind === 'new'))
     return { outcome: 'per-node', copies: kind === 'new' ? [] : copies };

@@ -5,8 +5,11 @@ import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { failedPrecondition } from '../../../common/base/errors.ts';
 import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
+import { wording } from '../../../common/remedies/advise.ts';
+import { command } from '../../../common/remedies/commands.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
+import { unmatchedAdvice, unmatchedConstraint } from '../../model/nodes/satisfies.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import { mountsIn, nameOf } from '../../model/specs/specs.ts';
 import { volumeMounts } from '../../model/volumes/local-volumes.ts';
@@ -138,7 +141,7 @@ function examineSlot(
       found.push({ volume: volume.name, message, isFatal });
     if (!copy) continue;
     const usable = copies.filter((one) => mayRunAt(tx, task, one));
-    if (kind === 'blocked' && copies.length > 1) report(location.reason);
+    if (kind === 'blocked' && copies.length > 1) report(location.reason.text);
     if ((kind === 'new' || kind === 'near') && usable.length === 0 && !volume.isPerNode)
       report(
         `${whereIs(tx, copy)}, which its constraints exclude, so it gets a separate copy`,
@@ -147,7 +150,8 @@ function examineSlot(
     // A removed node may join again, under another ID.
     if (kind !== 'at' || volume.policy !== 'pin' || !tx.get('node', copy.nodeId)) continue;
     const common = intersect(nodes, new Set(usable.map(({ nodeId }) => nodeId)));
-    if (usable.length === 0) report(constrainedAway(tx, copy));
+    if (usable.length === 0)
+      report(constrainedAway(tx, copy, task.spec?.placement?.constraints ?? []));
     else if (anchor && common?.size === 0) report(onDifferentNodes(tx, anchor, copy));
     else {
       nodes = common;
@@ -157,12 +161,14 @@ function examineSlot(
   return { nodes, found };
 }
 
-function constrainedAway(tx: ReadTx, copy: VolumeClaim): string {
+function constrainedAway(tx: ReadTx, copy: VolumeClaim, constraints: readonly string[]): string {
+  const unmatched = unmatchedConstraint(tx.all('node'), constraints);
+  if (unmatched) return `${whereIs(tx, copy)}, and ${unmatchedAdvice(unmatched)}`;
   const name = claimName(tx, copy);
   const move = isBindName(copy.volume)
     ? ''
     : ` until "swarmctl volume move ${name} --to NODE" has moved it`;
-  return `${whereIs(tx, copy)}, which its constraints exclude: allow that node${move}, or give up the data with "swarmctl volume release ${name}"`;
+  return `${whereIs(tx, copy)}, which its constraints exclude: allow that node${move}, or ${wording(command('release-volume', name))}`;
 }
 
 function onDifferentNodes(tx: ReadTx, a: VolumeClaim, b: VolumeClaim): string {

@@ -6,6 +6,7 @@ import { closestWord } from '../../../common/base/spelling.ts';
 import { shellWord, truncatedList } from '../../../common/base/text.ts';
 import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import type { DeployStackRequest } from '../../../proto/gen/swarm/control.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -94,7 +95,7 @@ function missingVolume(tx: ReadTx, spec: ServiceSpec, name: string): SwarmError 
     closest && `Did you mean ${closest}?`,
     silent.length > 0 &&
       `It may be on ${truncatedList(silent.sort(), NODES_SHOWN)}, whose volumes are not reported yet: try again once connected.`,
-    recovery && `If it was lost, ${recovery}.`,
+    recovery && `If it was lost, ${wording(recovery)}.`,
     `To start with an empty volume, run "${create}" on the node that is to have it.`,
   ];
   return failedPrecondition(

@@ -56,7 +56,7 @@ export function requireDataAt(tx: ReadTx, service: Service, task: Task, { nodeId
   const spec = { ...task.spec, placement: service.spec?.task?.placement };
   for (const { volume, location } of locateVolumes(tx, { ...task, spec })) {
     const { kind, copies } = location;
-    if (kind === 'blocked' && copies.length > 1) throw failedPrecondition(location.reason);
+    if (kind === 'blocked' && copies.length > 1) throw failedPrecondition(location.reason.text);
     const [copy] = copies;
     if (!copy || kind === 'new' || copies.some((one) => one.nodeId === nodeId)) continue;
     const node = nodeName(tx, nodeId);

@@ -3,6 +3,7 @@
 import { conflict, type SwarmError } from '../../../common/base/errors.ts';
 import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
 import { isBindName } from '../../../common/data/volume-stamp.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import {
   type Command,
   isDataServer,
@@ -115,6 +116,6 @@ function secondWriter(tx: ReadTx, { task, data }: Writer, remedy: string): Swarm
     `${problem} service ${service}`,
     stack
       ? `Name another command, use "swarmctl stack -p ${stack} exec ${key} COMMAND", or first run "swarmctl stack -p ${stack} stop ${key}".${remedy}`
-      : `Name another command, or first run "swarmctl service scale ${service}=0".${remedy}`,
+      : `Name another command, or first ${wording({ action: 'stop', service: { name: service, labels: {} } })}.${remedy}`,
   );
 }

@@ -163,7 +163,7 @@ function* releasingFirst(
       if (!over) continue;
       throw forbidden(
         `stack ${stack} is limited to ${formatAmount(over, allowed)} and uses ${formatAmount(over, before)}: the rollout needs ${formatAmount(over, use)} at service ${nameOf(entry.service?.spec)}, since dependencies and pre-start steps come first`,
-        'Reduce the shrinking services first, with "swarmctl service scale" or in a deploy of its own.',
+        'Reduce the shrinking services first, in a deploy of its own.',
       );
     }
     if (grows(writes)) {

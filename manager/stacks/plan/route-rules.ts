@@ -6,6 +6,7 @@ import { keptRuleWarnings, withCurrentRules } from '../../admission/service/rout
 import { byName, findByName } from '../../admission/stack/specs.ts';
 import { claimOf, claimsOfHost, routesOf } from '../../model/routes/hosts.ts';
 import { namesakeOf } from '../../model/routes/task-targets.ts';
+import { asDeployed } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { serviceOf } from '../../model/specs/stack-content.ts';
 import { stackOf } from '../../store/index-keys.ts';
@@ -46,7 +47,7 @@ export function* withCurrentRouteRules(
     });
     const spec = byName(tx, withCurrentRules(tx, previous, { own, peers, orphans }, kind));
     entries.push({ ...entry, service: { ...service, spec } });
-    warnings.push(...keptRuleWarnings(previous, spec));
+    warnings.push(...keptRuleWarnings(previous, asDeployed({ spec })));
     yield;
   }
   return { entries, warnings };

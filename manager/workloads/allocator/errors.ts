@@ -13,7 +13,7 @@ export function poolOverlap(wanted: string, other: string, network: Network | un
   return invalid(
     'invalid pool request: Pool overlaps with other one on this address space: ' +
       `${wanted} overlaps ${other}${whose}`,
-    'Choose another subnet with --subnet, or omit the option.',
+    'Choose another subnet with --subnet (ipam.config in a Compose file), or omit the option.',
   );
 }
 
@@ -22,7 +22,9 @@ export function noFreeSubnet(family: 4 | 6, size: number, pools: readonly string
     'SWM_RESOURCE_EXHAUSTED',
     `could not find an available, non-overlapping IPv${family} address pool among the defaults to ` +
       `assign to the network: no /${size} is free in ${pools.join(', ')}`,
-    { hint: 'Specify a subnet with --subnet, or remove unused networks.' },
+    {
+      hint: 'Specify a subnet with --subnet (ipam.config in a Compose file), or remove unused networks.',
+    },
   );
 }
 

@@ -3,6 +3,7 @@ import { invalid, SwarmError } from '../../../common/base/errors.ts';
 import { dependsOnDayRule } from '../../../common/formats/cron/day-rule.ts';
 import { CRON_LABELS, hasSchedule } from '../../../common/formats/cron/labels.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { wording } from '../../../common/remedies/advise.ts';
 import type { RunJobRequest, RunJobResponse } from '../../../proto/gen/swarm/control.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { admitFeatures } from '../../admission/feature-gate.ts';
@@ -11,6 +12,7 @@ import { jobOutcome, nextIteration } from '../../model/services/jobs.ts';
 import { startAdvice } from '../../model/serving.ts';
 import { expressionOf } from '../../model/specs/cron-day-rule.ts';
 import { isJob } from '../../model/specs/modes.ts';
+import { change } from '../../model/specs/remedy-subject.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { advanced } from '../releases/apply.ts';
 import {
@@ -93,7 +95,7 @@ function withManualRun(tx: ReadTx, service: Service, now: number): Service {
   if (!isJob(service)) throw invalid(`service ${name} is not a job`);
   const refuse = (reason: string, hint: string) =>
     new SwarmError('SWM_CONFLICT', `job ${name} cannot run now: ${reason}`, { hint });
-  if (service.stopped) throw refuse('it is stopped', startAdvice(service));
+  if (service.stopped) throw refuse('it is stopped', startAdvice(service).advice);
   if (service.oneOff) throw refuse('it is a one-off job', 'Repeat "swarmctl stack run".');
   const settings = cronSettingsOf(service);
   if (!settings) {
@@ -103,7 +105,6 @@ function withManualRun(tx: ReadTx, service: Service, now: number): Service {
   }
   const current = advance(tx, service, settings, now);
   const conflict = overlapConflict(current, settings);
-  if (conflict)
-    throw refuse(conflict, 'Wait, or change the policy with "service update --overlap".');
+  if (conflict) throw refuse(conflict, `Wait, or ${wording(change(service, 'overlap'))}.`);
   return startRun(current, settings, now);
 }

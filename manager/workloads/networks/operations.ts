@@ -60,7 +60,7 @@ export async function enlargeNetwork(
     if (!isIngress(old)) {
       throw invalid(
         `only the ingress network can be enlarged, not ${networkName(old)}`,
-        'Create a larger network, and move services to it with --network-add and --network-rm.',
+        'Create a larger network, and move services to it.',
       );
     }
     const enlarged = withAddedSubnet(tx, old, subnet);

@@ -1,7 +1,8 @@
+import type { CommandRemedy } from '../../../common/remedies/remedy.ts';
 import type { Node, Task, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { VolumeGroup } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
-import { satisfies } from '../../model/nodes/satisfies.ts';
+import { satisfies, unmatchedConstraint } from '../../model/nodes/satisfies.ts';
 import { jobObstacle } from '../../model/services/job-exclusion.ts';
 import {
   copyState,
@@ -13,6 +14,7 @@ import {
 import { mountsData, volumeNames } from '../../model/volumes/holds.ts';
 import { locateVolumes, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { lostDataObstacle } from '../../model/volumes/lost-data.ts';
+import type { DataObstacle } from '../../model/volumes/obstacles.ts';
 import { earlierCopyRemedy, recoveryRemedy } from '../../model/volumes/obstacles.ts';
 import { type NodeRefusal, ownerRefusal } from '../../model/volumes/permits.ts';
 import { awaitingRestore, lostCopyOfTask, restoresOfTask } from '../../model/volumes/restores.ts';
@@ -26,7 +28,7 @@ export interface Pin {
   /** Undefined once it is removed. */
   readonly node: Node | undefined;
   /** The remedy if the node is lost. */
-  readonly recovery?: string | undefined;
+  readonly recovery?: CommandRemedy | undefined;
   /** No node that is up has the current copy. */
   readonly isLastCopy?: boolean;
 }
@@ -48,6 +50,10 @@ export interface VolumeAffinity {
   readonly preferred: readonly string[];
   /** Why it can run nowhere, as "problem: remedy". */
   readonly obstacle?: string | undefined;
+  /** `obstacle` with its remedies, if it is about the state of a copy. */
+  readonly cause?: DataObstacle | undefined;
+  /** A constraint matches no node, so moving or releasing the data would not help. */
+  readonly fitsNoNode?: boolean;
   /** Rules out the nodes where a volume has another owner. */
   readonly refusalOn?: NodeRefusal | undefined;
 }
@@ -68,14 +74,15 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
     .map(awaitingRestore)
     .at(0);
   const lost = lostCopyOfTask(tx, task);
-  obstacle ??= lost && lostDataObstacle(lost);
+  let cause = lost && lostDataObstacle(lost);
   for (const { volume, location } of located) {
     const { kind, copies } = location;
-    if (kind === 'blocked') obstacle ??= location.reason;
+    if (kind === 'blocked') cause ??= location.reason;
     if (kind === 'new' || kind === 'near') continue;
     if (copies.length === 1) pinned.push(...copies);
     else choices.push({ volume: volume.name, nodeIds: new Set(copies.map(nodeOf)) });
   }
+  obstacle ??= cause?.text;
   const created = located.find((one) => one.volume.policy === 'pin' && one.location.kind === 'new');
   const group = created && tx.get('service', task.serviceId)?.volumeDefaults?.group;
   if (created && group && pinned.length + choices.length === 0) {
@@ -96,6 +103,10 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
       location.copies.map(nodeOf),
     ),
     obstacle,
+    cause: obstacle === cause?.text ? cause : undefined,
+    fitsNoNode:
+      pinned.some((claim) => !mayRunAt(tx, task, claim)) &&
+      unmatchedConstraint(tx.all('node'), task.spec?.placement?.constraints ?? []) !== undefined,
     refusalOn,
   };
 }

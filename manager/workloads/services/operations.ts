@@ -2,6 +2,8 @@ import { failedPrecondition } from '../../../common/base/errors.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { ROUTE_LIFETIMES_FEATURE_LEVEL } from '../../../common/edge/routes/route.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
+import { wording } from '../../../common/remedies/advise.ts';
+import { withoutPolicy } from '../../../common/remedies/settings.ts';
 import {
   type CreateServiceRequest,
   type Empty,
@@ -37,6 +39,7 @@ import { changesRelease, hasEarlierTargets } from '../../model/routes/task-targe
 import { withReplicas } from '../../model/services/autoscale.ts';
 import { hasStableVersion } from '../../model/services/canary.ts';
 import { replicasOf } from '../../model/specs/modes.ts';
+import { change, remedySubject } from '../../model/specs/remedy-subject.ts';
 import { serviceChanges } from '../../model/specs/spec-changes.ts';
 import { sizeOf } from '../../store/encoding/sizes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
@@ -188,7 +191,7 @@ function rollbackOf(
     const lacking = restoresRelease ? 'an earlier release' : 'a previous spec';
     throw failedPrecondition(
       `service ${id} does not have ${lacking}`,
-      restoresRelease ? 'To run another version, update the service with --image.' : undefined,
+      restoresRelease ? `To run another version, ${wording(change(stored, 'image'))}.` : undefined,
     );
   }
   const kind = restoresAccess ? 'whole' : 'manual';
@@ -213,7 +216,7 @@ function fitted(tx: ReadTx, service: Service, now: number): Service {
   if (hasStableVersion(service)) {
     throw failedPrecondition(
       'the service is too large to store two versions',
-      'Update it without a canary ("--canary none").',
+      `To update it, ${withoutPolicy(remedySubject(service), 'canary')}.`,
     );
   }
   return advanced(tx, service, now, { kind: 'forget' });

@@ -1,5 +1,8 @@
 // The ways out of a failed release.
 
+import type { Advice } from '../../../common/api/health/remedies.ts';
+import { advise, alternatives, sentences } from '../../../common/remedies/advise.ts';
+import { command } from '../../../common/remedies/commands.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import { Rollout_Kind as RolloutKind } from '../../../proto/gen/swarm/releases.ts';
 import {
@@ -10,58 +13,44 @@ import {
 } from '../../model/releases/facts.ts';
 import { recordOf } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
+import { changeRoutes, operation } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
-import { stackOf } from '../../store/index-keys.ts';
 
 /** For a paused or rolled back update. */
-export function failureAdvice(service: Service): string {
+export function failureAdvice(service: Service): Advice {
   const { candidate, rollout } = recordOf(service);
   const isOfResponses = (candidate?.failure ?? rollout?.failure)?.isOfResponses;
-  return fixAdvice(service) + (isOfResponses ? ` ${responseAdvice(service)}` : '');
+  return sentences(fixAdvice(service), isOfResponses && responseAdvice(service));
 }
 
-function fixAdvice(service: Service): string {
-  const [name, stack] = [nameOf(service.spec), stackOf('service', service)];
+function fixAdvice(service: Service): Advice {
   const { kind, failure } = rolloutOf(service) ?? {};
-  if (kind === RolloutKind.RESTART && !isRejected(service)) {
-    const command = stack ? `stack restart -p ${stack} ${name}` : `service update --force ${name}`;
-    return `Fix the cause and run "swarmctl ${command}".`;
-  }
+  if (kind === RolloutKind.RESTART && !isRejected(service))
+    return advise`Fix the cause and ${operation('restart', service)}.`;
+  const fix = advise`Fix the cause and ${operation('retry', service)}`;
   if (kind === RolloutKind.ROLLBACK && isUpdatePaused(service)) {
-    const forward = isRejected(service)
-      ? `, or undo the rollback with "swarmctl service rollback ${name}"`
-      : '';
-    const data = mustStopFirst(service)
-      ? ' If a newer release has migrated its data, it needs such a release, or a backup.'
-      : '';
-    return `Fix the cause and update the service again${forward}.${data}`;
+    const forward = isRejected(service) && command('undo-rollback', nameOf(service.spec));
+    return sentences(
+      alternatives([fix, forward]),
+      mustStopFirst(service) &&
+        'If a newer release has migrated its data, it needs such a release, or a backup.',
+    );
   }
   // A barrier stops only automatic rollbacks.
   const isBlocked = failure?.obstacle && !recordOf(service).barrier;
   const canRollBack = kind !== RolloutKind.ROLLBACK && rollbackTarget(service) && !isBlocked;
-  const rollBack = canRollBack ? `, or run "swarmctl service rollback ${name}"` : '';
-  return `Fix the cause and update the service again${rollBack}.`;
+  return sentences(alternatives([fix, canRollBack && operation('roll-back', service)]));
 }
 
-export function responseAdvice(service: Service): string {
-  const skip = `If that answer is intended, ${skipRemedy(service)}.`;
-  return routesOf(service.spec).some(({ port, checkPath }) => port > 0 && !checkPath)
-    ? `${skip} To check another path, give the route the option check=PATH.`
-    : skip;
-}
-
-function skipRemedy(service: Service): string {
-  if (stackOf('service', service))
-    return 'repeat "swarmctl stack deploy" with --skip-response-check';
-  return recordOf(service).candidate
-    ? `accept it with "swarmctl service update --skip-response-check ${nameOf(service.spec)}"`
-    : 'repeat the update with --skip-response-check';
-}
-
-/** A timeout of updates, as the user of this service sets it. */
-export function timeoutSetting(service: Service, kind: 'listen' | 'response'): string {
-  return stackOf('service', service)
-    ? `the label swarm.update.${kind}-timeout in deploy.labels`
-    : `--update-${kind}-timeout`;
+export function responseAdvice(service: Service): Advice {
+  const skip = operation(
+    recordOf(service).candidate ? 'accept-release' : 'skip-response-check',
+    service,
+  );
+  const route = routesOf(service.spec).find(({ port, checkPath }) => port > 0 && !checkPath);
+  return sentences(
+    advise`If that answer is intended, ${skip}.`,
+    route && advise`To check another path, ${changeRoutes(service, [route], { check: 'PATH' })}.`,
+  );
 }

@@ -33,7 +33,7 @@ export function releaseWarnings(
     ...(changesRelease(before.spec, target)
       ? skippedWarnings(before, target)
       : settingWarnings(before)),
-    ...keptRuleWarnings(target, after.spec),
+    ...keptRuleWarnings(target, after),
     ...keptAllowListWarnings(target, after.spec),
   ];
 }
@@ -43,7 +43,7 @@ export function pauseWarnings(service: Service): string[] {
   const state = isRejected(service)
     ? `a rejected release is still held${hasReplacedAll(service) ? ', and new tasks run it' : ''}`
     : 'the last update is still paused';
-  return [`${state}. ${failureAdvice(service)}`];
+  return [`${state}. ${failureAdvice(service).advice}`];
 }
 
 function uncheckedWarnings(before: Service, after: Service): string[] {

@@ -205,7 +205,7 @@ function throwIfCanaryFailed(
       : `service update failed: see "swarmctl why ${Spec.Name}"`;
   const notes = Spec.Labels?.[CANARY_LABEL]
     ? []
-    : ['The restored spec has no canary policy: give --canary again with the next update.'];
+    : ['The restored spec has no canary policy: set it again with the next update.'];
   const logs = `For the new version's last log lines, run "swarmctl why ${Spec.Name}".`;
   const loss = Releases?.RolledBack?.Loss ?? [];
   throw new CliError([outcome, canary.failureLines(), loss, logs, notes].flat().join('\n'));

@@ -1,9 +1,11 @@
 // `--canary` and `--autoscale`. The parsers are loaded only for a command that has one of them.
+
 import type { Command } from 'commander';
 import type { ServiceObject, ServiceSpec } from '../../../common/api/docker/objects.ts';
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { isSwarmError } from '../../../common/base/errors.ts';
-import { shellWord } from '../../../common/base/text.ts';
+import { wording } from '../../../common/remedies/advise.ts';
+import { apiSubject } from '../../../common/remedies/subject.ts';
 import {
   AUTOSCALE_LABEL,
   isNoPolicy,
@@ -81,12 +83,12 @@ export function refuseManualScale(
   throw new CliError(
     [
       `service ${Spec.Name} is autoscaled, so its load sets the number of replicas.`,
-      'To change the range, edit min and max in:',
-      `  swarmctl service update --autoscale ${shellWord(policy)} ${Spec.Name}`,
+      'To change the range, with another min or max:',
+      `  ${wording({ action: 'set', service: apiSubject(Spec), values: { autoscale: policy } })}`,
       'To stop autoscaling:',
-      `  swarmctl service update --autoscale none --replicas ${replicas} ${Spec.Name}`,
+      `  ${wording({ action: 'set', service: apiSubject(Spec), values: { autoscale: 'none', replicas } })}`,
       ...(Spec.Labels?.[STACK_LABEL]
-        ? ['The next deploy restores x-autoscale of the Compose file.']
+        ? [`A file for the docker CLI has the label ${AUTOSCALE_LABEL} instead.`]
         : []),
     ]
       .map(escapeLine)

@@ -1,4 +1,5 @@
 import type { Problem } from '../../../common/api/health/diagnostics.ts';
+import { forAnyService } from '../../../common/remedies/settings.ts';
 import type { Outcome } from '../../../netdriver/index.ts';
 import { lossProblem, mtuProblem, protocolProblem, unreachableProblem } from '../problems.ts';
 import { isNotListening, notListeningProblem } from './delivery.ts';
@@ -106,7 +107,7 @@ function unpublished(
   const [node, port] = [nodeName(facts, nodeId), portText(facts.target)];
   if (!elsewhere) {
     const what = `Port ${port} is not published on ${node}, and no host process listens on it.`;
-    return { what, advice: 'Publish it: swarmctl service update --publish-add PORT:PORT SERVICE' };
+    return { what, advice: `Publish it: ${forAnyService('ports', 'PORT:PORT')}` };
   }
   if (elsewhere.includes('0.0.0.0')) {
     const advice =

@@ -1,7 +1,14 @@
 import type { Problem } from '../../../common/api/health/diagnostics.ts';
 import { hasAllowList } from '../../../common/edge/allow-lists.ts';
 import { bindTargetsOf, isIngressPort } from '../../../common/edge/published-ports.ts';
-import { containerIn, isRunning, isSleeping, type ReadTx } from '../../../manager/index.ts';
+import { forAnyService } from '../../../common/remedies/settings.ts';
+import {
+  containerIn,
+  isRunning,
+  isSleeping,
+  type ReadTx,
+  startAdvice,
+} from '../../../manager/index.ts';
 import type { TracedProtocol } from '../../../netdriver/index.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { type PortConfig, PortConfig_Protocol, TaskState } from '../../../proto/gen/swarm/types.ts';
@@ -36,6 +43,8 @@ export interface TracedService {
   }[];
   /** The error of the most recently failed task. */
   readonly lastFailure: string;
+  /** For when it has no tasks. */
+  readonly startAdvice: string;
   readonly isSleeping?: boolean;
 }
 
@@ -44,7 +53,8 @@ const PROTOCOLS: Readonly<Record<number, TracedProtocol>> = {
   [PortConfig_Protocol.UDP]: 'udp',
 };
 
-export function tracedService(tx: ReadTx, { endpoint, id, spec, stopped }: Service): TracedService {
+export function tracedService(tx: ReadTx, service: Service): TracedService {
+  const { endpoint, id, spec, stopped } = service;
   const nameOf = (networkId: string) => tx.get('network', networkId)?.spec?.annotations?.name ?? '';
   const networks = [...(spec?.task?.networks ?? []), ...(spec?.networks ?? [])];
   return {
@@ -75,6 +85,7 @@ export function tracedService(tx: ReadTx, { endpoint, id, spec, stopped }: Servi
         state: stateOf(task),
       })),
     ...(isSleeping({ spec, stopped }) && { isSleeping: true }),
+    startAdvice: startAdvice(service).advice,
     lastFailure: lastFailureOf(tx.find('task', { serviceId: id })),
   };
 }
@@ -126,7 +137,7 @@ export function noBackendProblem(service: TracedService): Problem | undefined {
     return { what: `Service ${name} is sleeping.`, advice };
   }
   if (tasks.length === 0) {
-    const advice = `Scale it up: swarmctl service scale ${name}=1`;
+    const advice = service.startAdvice;
     return { what: `Service ${name} has no tasks.`, advice };
   }
   if (!tasks.some(({ isRunning }) => isRunning)) {
@@ -153,8 +164,7 @@ export function noSharedNetworkProblem(
       `${from.label} is attached to ${listed(from.networks)}, and ` +
       `${to.label} to ${listed(to.networks)}: they share no network.`,
     advice: joined
-      ? `Attach both to one network: swarmctl service update --network-add ${joined} SERVICE, or ` +
-        `swarmctl network connect ${joined} CONTAINER`
+      ? `Attach both to one network: ${forAnyService('networks', joined)}. For a container: "swarmctl network connect ${joined} CONTAINER"`
       : 'Attach both to one network. To create one: swarmctl network create -d overlay --attachable NAME',
   };
 }
@@ -179,7 +189,7 @@ export function publishedAs(
     what: `Service ${name} does not publish ${wanted}${others.length > 0 ? `; it publishes ${others.join(', ')}` : ''}.`,
     advice:
       'Only published ports are reachable from outside its networks: ' +
-      `swarmctl service update --publish-add ${publishing(target)} ${name}`,
+      forAnyService('ports', publishing(target), name),
   };
 }
 

@@ -33,7 +33,10 @@ test('the docker CLI redeploys with the current count, and cannot scale', { skip
   };
   for (const min of [2, 1, 1]) await deploy(min);
   for (const line of ['scale -d shop_web=3', 'update -d --replicas 3 shop_web'])
-    assert.match((await docker(`service ${line}`)).stderr, /--autoscale min=3,max=4,cpu=70/);
+    assert.match(
+      (await docker(`service ${line}`)).stderr,
+      /labels\."swarm\.autoscale": "min=3,max=4,cpu=70"/,
+    );
   mustSucceed(await docker('service update -d --label-rm swarm.autoscale shop_web'), ['update']);
   assert.equal((await inspect('shop_web')).Spec.Mode?.Replicated?.Replicas, 2);
   await swarmctl('service rm shop_web');

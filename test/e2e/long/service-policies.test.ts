@@ -88,7 +88,10 @@ describe('service policies', { skip: noLab }, () => {
     assert.match(await deploy(1, 200), /has no changes/);
     assert.match(await deploy(2, 200), /step 1 of 1 \(50%\) passed/);
     assert.match(await swarmctl('stack services shop'), /2\/2 \(autoscale 1-2\)/);
-    assert.match(await swarmctl('service scale shop_web=1', 1), /--autoscale none/);
+    assert.match(
+      await swarmctl('service scale shop_web=1', 1),
+      /remove services\.web\..*autoscale/,
+    );
     assert.match((await docker('service scale -d shop_web=1')).output, /swarm.autoscale/);
   });
 

@@ -1,6 +1,7 @@
 import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import { type Random, randomInt } from '../../../common/base/random.ts';
 import { isStale } from '../../../common/data/volume-stamp.ts';
+import { nodeName } from '../../../manager/model/nodes/node-name.ts';
 import { claimId } from '../../../manager/model/volumes/claims.ts';
 import { narrow } from '../../../manager/model/volumes/copy-state.ts';
 import { hasWriter, locateVolumes } from '../../../manager/model/volumes/locate-volume.ts';
@@ -169,10 +170,10 @@ function ownedClaims({ store }: ManagerLife): VolumeClaim[] {
   return store.view((tx) => [...tx.all('claim')].filter(({ owners }) => owners.length > 0));
 }
 
-/** Whether a task waits for the volumes of a node that is down, and advises to remove it. */
+/** Whether a task waits for the volumes of a node that is down. `why` then advises to remove it. */
 function awaitsReportOf(tx: ReadTx, nodeId: string): boolean {
-  const advice = `its volumes and is down: start the node, or run "swarmctl node rm ${nodeId}"`;
+  const problem = `may be on ${nodeName(tx, nodeId)}, which has not reported its volumes and is down`;
   const isWaiting = ({ desiredState, nodeId, status }: Task) =>
-    !nodeId && desiredState <= TaskState.RUNNING && status?.err.includes(advice);
+    !nodeId && desiredState <= TaskState.RUNNING && status?.err.includes(problem);
   return tx.get('node', nodeId) !== undefined && [...tx.all('task')].some(isWaiting);
 }

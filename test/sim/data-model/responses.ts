@@ -52,7 +52,9 @@ export class Responses {
       this.#rewinds.volumes.has(volume) ||
       (this.#hasRecovered && message.includes('lost with the former cluster')) ||
       (this.#moves === 'forgotten' && message.includes('move whose outcome is unknown'));
-    const asksForDecision = /volume (release|adopt)|which is down/.test(message);
+    // `why` offers to adopt the known copy once that node has been down for long.
+    const unheard = /(\S+) may have a newer copy on .*: start the node/.exec(message)?.[1];
+    const asksForDecision = unheard ?? /volume (release|adopt)|which is down/.test(message);
     if (asksForDecision && named.some((one) => this.#isGone(one, copies))) return 'wait';
     // A manager must assume that a task has written, if its node left before reporting on it.
     const [, unused = '', node] =
@@ -67,7 +69,7 @@ export class Responses {
     ) {
       return { kind: 'release', copy };
     }
-    const volume = /volume adopt [^/]+\/([\w./-]+)/.exec(message)?.[1] ?? '';
+    const volume = /volume adopt [^/]+\/([\w./-]+)/.exec(message)?.[1] ?? unheard ?? '';
     if (named.includes(volume) && isAmbiguous(volume)) {
       const data = datasets.current(volume);
       const isLost = !data || data.isGivenUp;

@@ -10,6 +10,7 @@ import {
   WRITERS_FEATURE_LEVEL,
   WRITERS_LABEL,
 } from '../../../../common/data/volume-policy.ts';
+import { settingName } from '../../../../common/remedies/settings.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import {
   type Mount,
@@ -22,6 +23,7 @@ import { nodeName } from '../../../model/nodes/node-name.ts';
 import { type DataProblem, withReplicas } from '../../../model/services/autoscale.ts';
 import { peakCanaryReplicas } from '../../../model/services/canary.ts';
 import { hasClients, isGlobal, replicasOf } from '../../../model/specs/modes.ts';
+import { remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { mountsIn, nameOf } from '../../../model/specs/specs.ts';
 import { isRunnable, mayBeRunning } from '../../../model/tasks/tasks.ts';
 import { useOf } from '../../../model/volumes/claims.ts';
@@ -188,7 +190,7 @@ function oneNodeMisfit(service: Service): DataProblem | undefined {
   if (maxReplicas > 0 && amount > maxReplicas) {
     return {
       message: `it needs ${amount} tasks there${amount > replicas ? ' with a canary' : ''}, and max_replicas_per_node is ${maxReplicas}`,
-      hint: 'Remove or raise that limit (--replicas-max-per-node).',
+      hint: `Remove or raise that limit (${settingName(remedySubject({ spec }), 'replicas-per-node')}).`,
     };
   }
   const port = spec?.endpoint?.ports.find(

@@ -5,6 +5,8 @@ import { groupBy } from '../../../../common/base/group-by.ts';
 import { plural } from '../../../../common/base/text.ts';
 import { NO_SIZE } from '../../../../common/data/lineage.ts';
 import { humanSize } from '../../../../common/formats/units.ts';
+import { advise, alternatives } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import type { Service, VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import { KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
@@ -85,22 +87,23 @@ function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
   if (copyState(home) !== 'current' || stamp?.lineage?.lastFull === acceptedLoss) return undefined;
   const [[kept], backup] = [fullVolumesOf(tx, home), fullBackupOf(tx, home)];
   const copies = [
-    kept && { ...kept.stamp?.kept?.version, command: importCommand(tx, kept, home) },
+    kept && { ...kept.stamp?.kept?.version, remedy: `run "${importCommand(tx, kept, home)}"` },
     !kept &&
       isEmptiedSince(tx, home, standby?.copy) && {
         ...standby?.copy,
-        command: `swarmctl volume promote ${volume}`,
+        remedy: command('promote-standby', volume),
       },
     backup && {
       ...backup.version,
-      command: `swarmctl backup restore --backup ${backup.backupId.slice(0, 8)} ${volume}`,
+      remedy: command('restore-backup', '--backup', backup.backupId.slice(0, 8), volume),
     },
   ];
   // A copy may be from the middle of the deletion, so the user sees what each has.
   const remedies = copies
-    .flatMap((copy) => (copy ? { command: copy.command, ...NO_SIZE, ...copy.lineage?.size } : []))
+    .flatMap((copy) => (copy ? { remedy: copy.remedy, ...NO_SIZE, ...copy.lineage?.size } : []))
     .map(
-      ({ command, files, bytes }) => `"${command}" (${plural(files, 'file')}, ${humanSize(bytes)})`,
+      ({ remedy, files, bytes }) =>
+        advise`${remedy} for ${plural(files, 'file')}, ${humanSize(bytes)}`,
     );
   if (remedies.length === 0) return undefined;
   return {
@@ -108,7 +111,7 @@ function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
     severity: 'warning',
     summary: `volume ${volume} on ${nodeName(tx, home.nodeId)} has lost most of its files or bytes`,
     details: ['its tasks run with what is left, and its last full copy is kept'],
-    advice: `To get the data back: ${remedies.join(', or ')}. If it was meant: "swarmctl volume adopt ${claimName(tx, home)}", or for a queue or cache "swarmctl volume update --snapshot-may-shrink ${volume}".`,
+    ...advise`To get the data back, ${alternatives(remedies)}. If it was meant: ${command('adopt-copy', claimName(tx, home))}, or for a queue or cache "swarmctl volume update --snapshot-may-shrink ${volume}".`,
   };
 }
 

@@ -2,6 +2,8 @@
 
 import type { Finding } from '../../../../common/api/health/findings.ts';
 import { CLUSTER_LIMITS } from '../../../../common/limits/cluster.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import { type Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
@@ -12,18 +14,23 @@ import { copyState, isOnLostNode } from '../../../model/volumes/copy-state.ts';
 import { holdAgainst, mountsData } from '../../../model/volumes/holds.ts';
 import { firstTask } from '../../../model/volumes/local-volumes.ts';
 import { locateVolumes } from '../../../model/volumes/locate-volume.ts';
-import { describeData, unusableCopy } from '../../../model/volumes/obstacles.ts';
+import {
+  awaitingNode,
+  dataObstacle,
+  describeData,
+  unusableCopy,
+} from '../../../model/volumes/obstacles.ts';
 import { restoresOfTask } from '../../../model/volumes/restores.ts';
 import { slotCount } from '../../../store/encoding/footprint.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { filterContext } from '../../../workloads/scheduler/context.ts';
-import { volumeClaimFilter } from '../../../workloads/scheduler/filters/volumes.ts';
+import { dataObstacleOf, volumeClaimFilter } from '../../../workloads/scheduler/filters/volumes.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';
-import { lastResort, releaseRemedy, withRelease } from '../last-resort.ts';
+import { obstacleAdvice } from '../last-resort.ts';
 
-type Obstacle = Pick<Finding, 'kind' | 'severity' | 'summary' | 'advice'>;
+type Obstacle = Pick<Finding, 'kind' | 'severity' | 'summary' | 'advice' | 'remedies'>;
 
 /** Stopped, asleep, scaled to 0, between two runs, or finished. */
 export function isIdle(tx: ReadTx, service: Service): boolean {
@@ -75,7 +82,9 @@ function wait(context: Context, task: Task, subject: string): Obstacle | undefin
   const summary = `${subject} would wait: ${problem}`;
   if (reason === jobObstacle(tx, task))
     return { kind: 'volume-held', severity: 'info', summary, advice };
-  const { obstacle, pins } = filters.volumeAffinity(task);
+  const affinity = filters.volumeAffinity(task);
+  const { obstacle, pins } = affinity;
+  const cause = dataObstacleOf(affinity);
   // After an election, every node is unknown until it registers.
   const isReconnecting =
     !obstacle && pins.every(({ node }) => node?.status?.state === NodeState.UNKNOWN);
@@ -84,7 +93,7 @@ function wait(context: Context, task: Task, subject: string): Obstacle | undefin
     kind: 'volume-unavailable',
     severity,
     summary,
-    advice: withRelease(context, task, advice),
+    ...(cause ? obstacleAdvice(cause, context.now) : { advice }),
   };
 }
 
@@ -96,17 +105,19 @@ function emptyStart({ tx, now }: Context, task: Task, subject: string): Obstacle
     const isLost = isOnLostNode(tx, claim);
     if (!isLost && copyState(claim) === 'current') continue;
     const [node, hostname] = [tx.get('node', claim.nodeId), nodeName(tx, claim.nodeId)];
-    const release = releaseRemedy([`${hostname}/${name}`]);
-    const { problem, advice } = isLost
-      ? {
-          problem: `${describeData(name)} is on ${hostname}, which is down`,
-          advice: node
-            ? `Start the node. ${lastResort(node, now, release)}`
-            : `Join that machine again, or ${release}.`,
-        }
-      : splitRemedy(unusableCopy(tx, claim, []));
-    const summary = `${subject} would lack its data: ${problem}`;
-    return { kind: 'volume-unavailable', severity: 'error', summary, advice };
+    const release = command('release-volume', `${hostname}/${name}`);
+    const down = `${describeData(name)} is on ${hostname}, which is down`;
+    const lost = node
+      ? awaitingNode(down, node, [release])
+      : dataObstacle(down, advise`join that machine again, or ${release}`);
+    const obstacle = isLost ? lost : unusableCopy(tx, claim, []);
+    const summary = `${subject} would lack its data: ${splitRemedy(obstacle.text).problem}`;
+    return {
+      kind: 'volume-unavailable',
+      severity: 'error',
+      summary,
+      ...obstacleAdvice(obstacle, now),
+    };
   }
   return undefined;
 }

@@ -3,6 +3,8 @@
 import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import { PAUSE_EXCEEDED } from '../../../../common/data/backups/snapshot.ts';
 import { formatDuration } from '../../../../common/formats/duration.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { StandbyStatus } from '../../../../proto/gen/swarm/protection.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
@@ -22,6 +24,7 @@ import type { ReadTx } from '../../../store/types.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { SWARM, serviceRef, timestamp } from '../describe.ts';
+import { isHeldBack, LATER } from '../last-resort.ts';
 import { isOwnedBy, isUnused } from './copy-findings.ts';
 
 type Moment = Pick<Context, 'tx' | 'now'>;
@@ -86,7 +89,9 @@ function promoting(tx: ReadTx, volume: string): StandbyProblem | undefined {
     severity: error ? 'warning' : 'info',
     summary: `promoting the standby copy of ${promotion.volumes.join(', ')} on ${nodeName(tx, nodeId)}`,
     details: error ? error.split('\n') : [],
-    advice: error && `It is retried. To give up: "swarmctl volume promote --cancel ${volume}".`,
+    ...sentences(
+      error && advise`It is retried. To give up: ${command('cancel-promotion', volume)}.`,
+    ),
   };
 }
 
@@ -100,8 +105,9 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
   const isInUse =
     claim && !isOnLostNode(tx, claim) && !claim.isMissing && copyState(claim) !== 'stale';
   const keep = isInUse
-    ? ` To keep the home's data instead: "swarmctl volume adopt ${claimName(tx, claim)}".`
+    ? advise` To keep the home's data instead: ${command('adopt-copy', claimName(tx, claim))}.`
     : '';
+  const remedy = command('promote-standby', volume);
   const promote =
     claim && isDown(tx.get('node', claim.nodeId)) && tx.get('node', claim.nodeId)
       ? `Start ${nodeName(tx, claim.nodeId)}. If it is lost, continue`
@@ -111,7 +117,9 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
     severity: 'error',
     summary: `${home.problem}; ${node} has a standby copy that is ${ageOf(context, volume)} old`,
     details: [],
-    advice: `${promote} from that copy and lose the later writes${start}: "swarmctl volume promote ${volume}".${keep}`,
+    ...(claim && isHeldBack(tx.get('node', claim.nodeId), context.now, remedy)
+      ? sentences('Start the node', LATER)
+      : advise`${promote} from that copy${start}: ${remedy}.${keep}`),
   };
 }
 

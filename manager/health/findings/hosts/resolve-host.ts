@@ -1,9 +1,9 @@
 import { isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
 import { closestWord } from '../../../../common/base/spelling.ts';
-import { shellWord } from '../../../../common/base/text.ts';
 import { normalizePath, parseRouteName } from '../../../../common/edge/routes/address.ts';
 import { wildcardOf } from '../../../../common/edge/routes/route.ts';
 import { ROUTE_LIMITS } from '../../../../common/limits/routes.ts';
+import { forAnyService } from '../../../../common/remedies/settings.ts';
 import { routedHosts, routesOfHost } from '../../../model/routes/hosts.ts';
 import type { ReadTx } from '../../../store/types.ts';
 
@@ -41,8 +41,7 @@ export function resolveHost(tx: ReadTx, ref: string, isHost: boolean): HostTarge
 }
 
 export function addRouteAdvice(name: string): string {
-  const route = shellWord(`${name}:PORT`);
-  return `To add a route: "swarmctl service update --route-add ${route} SERVICE".`;
+  return `To add a route: ${forAnyService('routes', `${name}:PORT`)}.`;
 }
 
 /** A request may have segments that no route can have; only those before them select a route. */

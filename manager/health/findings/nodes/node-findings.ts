@@ -5,6 +5,8 @@ import { plural } from '../../../../common/base/text.ts';
 import { CLONE_REMEDY } from '../../../../common/cluster/cloned-node.ts';
 import { spacedBinarySize } from '../../../../common/formats/units.ts';
 import { CLUSTER_LIMITS } from '../../../../common/limits/cluster.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeRole, NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';
@@ -80,7 +82,10 @@ function stateFinding(node: Node, now: number): Condition | undefined {
     kind: 'node-down',
     severity: 'error',
     summary: `the node is down${reason}`,
-    advice: `${check} ${lastResort(node, now, `${demote}run "swarmctl node rm ${object.name}"`)}`,
+    ...sentences(
+      check,
+      lastResort({ node, remedies: [command('remove-node', object.name)] }, now, demote),
+    ),
     // A drained worker is down for maintenance.
     isMuted: node.role === NodeRole.WORKER && node.spec?.availability === Availability.DRAIN,
   };
@@ -106,8 +111,8 @@ function availabilityFinding({ tx }: Context, node: Node): Finding | undefined {
   const drain = drainStatus(tx, node);
   if (drain.State === 'draining') return drainFinding(node, drain.Steps);
   const object = nodeRef(node);
-  const advice = `To use it again: "swarmctl node update --availability active ${object.name}".`;
-  const base = { severity: 'info', object, details: [], advice } as const;
+  const advice = advise`To use it again: ${command('activate-node', object.name)}.`;
+  const base = { severity: 'info', object, details: [], ...advice } as const;
   return drain.State === 'drained'
     ? { ...base, kind: 'node-drained', summary: 'the node is drained: it gets no tasks' }
     : { ...base, kind: 'node-paused', summary: 'the node is paused: it gets no new tasks' };

@@ -1,11 +1,16 @@
 // What the store says against routes, as findings of a service, a node or a host.
 
 import type { Finding, FindingKind, ObjectRef } from '../../../../common/api/health/findings.ts';
+import type { Advice } from '../../../../common/api/health/remedies.ts';
 import type { ApiCertificate } from '../../../../common/api/routes.ts';
-import { shellWord } from '../../../../common/base/text.ts';
 import { FLAWS } from '../../../../common/edge/routes/chain.ts';
 import { type Route, routeName } from '../../../../common/edge/routes/route.ts';
+import { advise, NO_ADVICE, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
+import type { Remedy } from '../../../../common/remedies/remedy.ts';
+import { withoutVersion } from '../../../../common/workloads/file-versions.ts';
 import type { Node, Service } from '../../../../proto/gen/swarm/objects.ts';
+import { deployingStack } from '../../../model/owners.ts';
 import { backendsOf } from '../../../model/routes/backends.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { acmeSpecOf, entryListenersOf, isEntryNode } from '../../../model/routes/config.ts';
@@ -17,10 +22,11 @@ import {
   refusalFault,
 } from '../../../model/routes/entry-status.ts';
 import type { RouteFault } from '../../../model/routes/fault.ts';
-import { routesOf, type ServiceRoute } from '../../../model/routes/hosts.ts';
+import { routesOf, routesOfHost, type ServiceRoute } from '../../../model/routes/hosts.ts';
 import { requestFailures } from '../../../model/routes/request-failures.ts';
 import { certificateFault } from '../../../model/routes/status.ts';
 import type { Serving } from '../../../model/serving.ts';
+import { changeRoutes } from '../../../model/specs/remedy-subject.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { probeName } from '../../../workloads/response-checks/probe.ts';
 import type { Context } from '../context.ts';
@@ -70,11 +76,20 @@ export function routeFindings(context: Context, service: Service, serving: Servi
 export function faultFinding(
   kind: FindingKind,
   object: ObjectRef,
-  { isPending, problem, advice }: RouteFault,
+  { isPending, problem, advice, remedies }: RouteFault,
   prefix = '',
 ): Finding {
   const severity = isPending ? 'info' : 'error';
-  return { kind, severity, object, serving: false, summary: prefix + problem, details: [], advice };
+  return {
+    kind,
+    severity,
+    object,
+    serving: false,
+    summary: prefix + problem,
+    details: [],
+    advice,
+    ...(remedies && { remedies }),
+  };
 }
 
 export function entryFindings({ fault, serving }: EntryStatus, object: ObjectRef): Finding[] {
@@ -146,28 +161,40 @@ export function hostCertificateFinding(
     ...(fault ? faultFinding(kind, object, fault, prefix) : { kind, severity, object, summary }),
     since: timestamp(failure?.since?.getTime()),
     details: failure && RenewAt ? [`The next attempt is at ${RenewAt}.`] : [],
-    advice: State === 'pending' ? '' : certificateAdvice(tx, certificate),
+    ...(State === 'pending' ? NO_ADVICE : certificateAdvice(tx, certificate)),
   };
 }
 
 function certificateAdvice(
   tx: ReadTx,
   { Host, TLS, Source, IsKept, Flaw }: ApiCertificate,
-): string {
+): Advice {
   if (TLS === 'secret') {
-    const series = Source.replace(/\.v\d+$/, '');
     const replace = IsKept
-      ? `Add cert=SECRET or tls=acme to a route of ${Host}, with "swarmctl service update --route-add".`
-      : `Put a new certificate and its key in a PEM file: "swarmctl secret rotate ${series} FILE".`;
-    return Flaw ? `${FLAWS[Flaw].remedy} ${replace}` : replace;
+      ? advise`Give a route of ${Host} the option cert=SECRET${orTls(tx, Host, 'acme')}.`
+      : advise`Put a new certificate and its key in a PEM file: ${rotation(tx, Source)}.`;
+    return sentences(Flaw && FLAWS[Flaw].remedy, replace);
   }
-  const renew = `"swarmctl cert renew ${shellWord(Host)}"`;
-  if (TLS === 'internal') return `Run ${renew}.`;
+  const renew = command('renew-certificate', Host);
+  if (TLS === 'internal') return sentences(renew);
   if (!acmeSpecOf(tx).termsAgreed)
-    return 'Agree with "swarmctl route config --acme-agree-terms", or give the route tls=internal.';
+    return advise`Agree with "swarmctl route config --acme-agree-terms"${orTls(tx, Host, 'internal')}.`;
   if (!tx.get('certificate', Host)?.failure?.rejections.length)
-    return `Check "swarmctl route config" and the managers' egress to the CA. After a fix, retry with ${renew}.`;
+    return advise`Check "swarmctl route config" and the managers' egress to the CA. After a fix, retry with ${renew}.`;
   const { httpPort } = entryListenersOf(tx);
   const forwarding = httpPort === 80 ? '' : `, forwarded to port ${httpPort}`;
-  return `The CA must reach an entry node at every address of ${Host} on port 80${forwarding}. After a fix, retry with ${renew}.`;
+  return advise`The CA must reach an entry node at every address of ${Host} on port 80${forwarding}. After a fix, retry with ${renew}.`;
+}
+
+function orTls(tx: ReadTx, host: string, tls: 'acme' | 'internal'): Advice | undefined {
+  const all = routesOfHost(tx, host).filter(({ route }) => route.tls !== 'off');
+  const service = all[0]?.service;
+  const routes = all.filter((one) => one.service === service).map(({ route }) => route);
+  return service && advise`, or ${changeRoutes(service, routes, { tls })}`;
+}
+
+function rotation(tx: ReadTx, name: string): Remedy {
+  const [stored] = tx.find('secret', { name });
+  const secret = withoutVersion(name);
+  return { action: 'rotate-secret', secret, stack: stored && deployingStack(stored) };
 }

@@ -1,6 +1,8 @@
 import type { Finding } from '../../../../common/api/health/findings.ts';
 import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { ALERT_LIMITS } from '../../../../common/limits/alerts.ts';
+import { advise, alternatives, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import { withoutHiddenValues } from '../../../../common/workloads/hidden-values.ts';
 import { formatComparison, formatFigures } from '../../../../common/workloads/policies/figures.ts';
 import { comparisonToApi } from '../../../../common/workloads/policies/figures-to-api.ts';
@@ -19,6 +21,7 @@ import {
   splitsRequests,
   stepShare,
 } from '../../../model/services/canary.ts';
+import { operation } from '../../../model/specs/remedy-subject.ts';
 import { reasonOf } from '../../../model/tasks/reason.ts';
 import { byAge, endedByItself } from '../../../model/tasks/tasks.ts';
 import { responseAdvice } from '../../../workloads/services/release-advice.ts';
@@ -65,7 +68,7 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
     ? 'The old tasks still run'
     : 'The release was rolled back';
   const remedy =
-    quoted && reasonOf(quoted) === TaskReason.BAD_RESPONSES ? ` ${responseAdvice(service)}` : '';
+    quoted && reasonOf(quoted) === TaskReason.BAD_RESPONSES && advise` ${responseAdvice(service)}`;
   return {
     kind: 'canary-failed',
     severity: hasEndedRecently(canary, now) ? 'warning' : 'info',
@@ -74,7 +77,7 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
     summary: `the canary failed at ${stepShare(canary)}%: ${failureReason(canary)}`,
     alertSummary: alertSummary(canary, comparison),
     details: comparison ? figureLines(comparison) : [],
-    advice: `${state}. Fix the cause and release again.${remedy}`,
+    ...advise`${state}. Fix the cause and release again.${remedy}`,
     task: quoted && evidenceOf(tx, quoted),
   };
 }
@@ -107,7 +110,9 @@ function activeFinding(service: Service, canary: CanaryStatus): Finding {
       ...base,
       kind: 'canary-awaiting-promotion',
       summary: `the canary is at ${canary.share}%, and awaits promotion`,
-      advice: `Run "swarmctl service promote ${object.name}" or "swarmctl service rollback ${object.name}".`,
+      ...sentences(
+        alternatives([command('promote-canary', object.name), operation('roll-back', service)]),
+      ),
     };
   }
   const summary = `the canary is in step ${step + 1} of ${policy?.steps.length} (${stepShare(canary)}%): ${canary.message}`;

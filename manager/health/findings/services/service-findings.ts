@@ -165,7 +165,7 @@ function stoppedFinding(service: Service): Finding {
     object: serviceRef(service),
     summary: 'the service is stopped',
     details: [],
-    advice: startAdvice(service),
+    ...startAdvice(service),
   };
 }
 
@@ -179,7 +179,7 @@ function noReplicasFinding(service: Service): Finding | undefined {
     object,
     summary: `the service is scaled to 0, so nothing answers on its ${exposure}`,
     details: [],
-    advice: `To start it: "swarmctl service scale ${object.name}=1".`,
+    ...startAdvice(service),
   };
 }
 

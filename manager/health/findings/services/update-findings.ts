@@ -1,4 +1,5 @@
 import type { Finding } from '../../../../common/api/health/findings.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import {
   type Failure,
@@ -11,6 +12,7 @@ import { recordOf } from '../../../model/releases/record.ts';
 import { activeCanary, failedCanary } from '../../../model/services/canary.ts';
 import { isOld } from '../../../model/services/dirty.ts';
 import { type Serving, servingOf } from '../../../model/serving.ts';
+import { operation } from '../../../model/specs/remedy-subject.ts';
 import { culpritOf } from '../../../model/tasks/reason.ts';
 import { endedByItself } from '../../../model/tasks/tasks.ts';
 import { ROLLED_BACK_ALERT_MS } from '../../../model/thresholds.ts';
@@ -45,18 +47,18 @@ export function updateFinding(
     const cause = failure ? blame(context, service, failure, summary) : { summary, details: [] };
     const details = [...cause.details, ...heldDetails(context, service, serving)];
     const advice = failureAdvice(service);
-    return { ...base, ...cause, kind: 'update-paused', severity: 'error', details, advice };
+    return { ...base, ...cause, kind: 'update-paused', severity: 'error', details, ...advice };
   }
   if (isRollback) {
     const summary = `the last update ${state === RolloutState.DONE ? 'was' : 'is being'} rolled back`;
     const finding = { ...base, kind: 'update-rolled-back', summary } as const;
     if (!failure) return { ...finding, severity: 'info' };
-    const advice = `The service has its previous spec. ${failureAdvice(service)}`;
+    const advice = advise`The service has its previous spec. ${failureAdvice(service)}`;
     return {
       ...finding,
       ...blame(context, service, failure, summary),
       severity: 'warning',
-      advice,
+      ...advice,
     };
   }
   // Tasks that do not listen yet have their own findings.
@@ -67,7 +69,7 @@ export function updateFinding(
       // Commands stop waiting for a lasting error, and the release may need all of its time.
       severity: 'warning',
       summary: `clients reach a release that has not passed its check: ${candidate.doubt}`,
-      advice: `Wait if it is starting or migrating data, or run "swarmctl service rollback ${object.name}". ${responseAdvice(service)}`,
+      ...advise`Wait if it is starting or migrating data, or ${operation('roll-back', service)}. ${responseAdvice(service)}`,
     };
   }
   if (state === RolloutState.DONE) return undefined;

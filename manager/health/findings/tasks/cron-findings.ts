@@ -1,5 +1,9 @@
 import type { Finding } from '../../../../common/api/health/findings.ts';
 import { plural } from '../../../../common/base/text.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
+import type { Setting } from '../../../../common/remedies/settings.ts';
+import { settingName } from '../../../../common/remedies/settings.ts';
 import {
   type JobRun,
   type Service,
@@ -7,6 +11,7 @@ import {
 } from '../../../../proto/gen/swarm/objects.ts';
 import { jobOutcome } from '../../../model/services/jobs.ts';
 import { legacyScheduleNote } from '../../../model/specs/cron-day-rule.ts';
+import { change, remedySubject } from '../../../model/specs/remedy-subject.ts';
 import {
   cursorOf,
   isCursorAhead,
@@ -59,7 +64,7 @@ function failedRunFinding({ tx }: Context, service: Service): Finding | undefine
     since: timestamp(failures[0]?.endedAt?.getTime()),
     summary: `run ${last.number} ${stateName(last)}: ${last.message}`,
     details: failures.length > 1 ? [`none of the last ${failures.length} runs succeeded`] : [],
-    advice: `Read "swarmctl job logs ${object.name}", and retry with "swarmctl job run ${object.name}".`,
+    ...advise`Read "swarmctl job logs ${object.name}", and retry with ${command('run-job', object.name)}.`,
     task: failedTask && evidenceOf(tx, failedTask),
   };
 }
@@ -74,7 +79,7 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
       object,
       summary: `this manager cannot read the schedule: ${error}`,
       details: ['the job does not run while this manager is the leader'],
-      advice: `Upgrade this manager, or choose another zone: "swarmctl service update --timezone ZONE ${object.name}".`,
+      ...advise`Upgrade this manager, or ${change(service, 'timezone')}.`,
     };
   }
   if (isCursorAhead(service, now)) {
@@ -84,7 +89,7 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
       object,
       summary: `no run starts before ${timestamp(cursorOf(service))}, which a leader's clock has already shown`,
       details: [`this manager's clock shows ${timestamp(now)}`],
-      advice: `Correct the managers' clocks. The job resumes within five minutes, or at once with "swarmctl service update --force ${object.name}".`,
+      ...advise`Correct the managers' clocks. The job resumes within five minutes, or at once with ${command('reset-schedule', object.name)}.`,
     };
   }
   if (settings?.isSuspended) {
@@ -94,11 +99,12 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
       object,
       summary: 'the schedule is suspended',
       details: [],
-      advice: `To run it again: "swarmctl job resume ${object.name}".`,
+      ...advise`To run it again: ${command('resume-job', object.name)}.`,
     };
   }
   const last = runsOf(service).at(-1);
   if (last?.state !== State.SKIPPED) return undefined;
+  const key = (setting: Setting) => settingName(remedySubject(service), setting);
   return {
     kind: 'cron-run-skipped',
     severity: 'warning',
@@ -106,7 +112,7 @@ function scheduleFinding({ now }: Context, service: Service): Finding | undefine
     since: timestamp(last.scheduledAt?.getTime()),
     summary: `skipped ${plural(last.skippedCount, 'run')}: ${last.message}`,
     details: [],
-    advice: `See "swarmctl job history ${object.name}". --overlap, --timeout and --catch-up decide what is skipped.`,
+    advice: `See "swarmctl job history ${object.name}". ${key('overlap')}, ${key('run-timeout')} and ${key('catch-up')} decide what is skipped.`,
   };
 }
 

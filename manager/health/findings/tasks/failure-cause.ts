@@ -1,26 +1,32 @@
 import type { Culprit, FindingKind } from '../../../../common/api/health/findings.ts';
+import type { Advice } from '../../../../common/api/health/remedies.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import type { Remedy } from '../../../../common/remedies/remedy.ts';
+import type { Setting } from '../../../../common/remedies/settings.ts';
+import { settingName } from '../../../../common/remedies/settings.ts';
+import type { Subject } from '../../../../common/remedies/subject.ts';
+import { sidecarsIn } from '../../../../common/workloads/tasks/containers.ts';
 import { openedPorts } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { lifetime } from '../../../model/health/failures.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
 import { recordOf } from '../../../model/releases/record.ts';
+import { raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { culpritOf, reasonOf, sidecarOf } from '../../../model/tasks/reason.ts';
 import { stateOf } from '../../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../../model/thresholds.ts';
 import { mustStopFirst } from '../../../model/volumes/local-volumes.ts';
-import { stackOf } from '../../../store/index-keys.ts';
-import { responseAdvice, timeoutSetting } from '../../../workloads/services/release-advice.ts';
+import { responseAdvice } from '../../../workloads/services/release-advice.ts';
 import { serviceRef, splitRemedy } from '../describe.ts';
 import { awaitedPortAdvice, closedRoutedPort } from './port-advice.ts';
 
 /** Why a task ended by itself. */
-export interface FailureCause {
+export interface FailureCause extends Advice {
   readonly kind: FindingKind;
   /** Follows the task's name: `exited with code 3`. Tasks are grouped by it. */
   readonly text: string;
   readonly details: readonly string[];
-  readonly advice: string;
   readonly culprit?: Culprit;
 }
 
@@ -35,7 +41,9 @@ const SIGNALS: Readonly<Record<number, string>> = {
 const DAEMON_LOG = 'read "journalctl -u swarmd" on that node';
 
 /** Why a container could not start, or was lost. */
-const OBSTACLES: Partial<Record<TaskReason, { text: string; advice: string }>> = {
+const OBSTACLES: Partial<
+  Record<TaskReason, { text: string; advice: string | ((service: Subject) => Advice) }>
+> = {
   [TaskReason.DISK_FULL]: {
     text: 'the disk is full',
     advice: 'Free disk space on the node: see "swarmctl system df" there.',
@@ -60,12 +68,13 @@ const OBSTACLES: Partial<Record<TaskReason, { text: string; advice: string }>> =
   },
   [TaskReason.MOUNT_FAILED]: {
     text: 'a mount failed',
-    advice: 'Create the source on that node, or correct --mount.',
+    advice: (service) =>
+      advise`Create the source on that node, or correct ${settingName(service, 'mounts')}.`,
   },
   [TaskReason.IMAGE_UNAVAILABLE]: {
     text: 'the image is not available',
-    advice:
-      'Check the image name and tag, and that the node reaches the registry. For a private image, log in and update the service with --with-registry-auth.',
+    advice: (service) =>
+      advise`Check the image name and tag, and that the node reaches the registry. For a private image, log in and ${{ action: 'send-login', service }}.`,
   },
   [TaskReason.REGISTRY_UNREACHABLE]: {
     text: 'the image is not available',
@@ -89,17 +98,7 @@ export function failureCause(task: Task, service: Service): FailureCause {
   const sidecar = sidecarOf(task);
   const error = task.status?.err ?? '';
   const cause = { ...containerCause(task, service, error), culprit: culpritOf(task) };
-  if (!sidecar) return cause;
-  const isOom = cause.kind === 'oom-killed';
-  return {
-    ...cause,
-    text: `${cause.text} (sidecar ${sidecar})`,
-    ...(isOom && { advice: sidecarOomAdvice(sidecar) }),
-  };
-}
-
-export function sidecarOomAdvice(sidecar: string): string {
-  return `Raise the memory limit or reservation of sidecar ${sidecar}, or use less memory.`;
+  return sidecar ? { ...cause, text: `${cause.text} (sidecar ${sidecar})` } : cause;
 }
 
 function containerCause(task: Task, service: Service, error: string): FailureCause {
@@ -110,8 +109,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'task-failed',
       text: 'failed a post-start hook',
       details: [error],
-      advice:
-        'Fix the hook. It runs as soon as the container has started, so it must wait for the application itself. If it is only slow, raise --post-start-timeout, or x-swarm.post_start_timeout in a Compose file.',
+      ...advise`Fix the hook. It runs as soon as the container has started, so it must wait for the application itself. If it is only slow, ${raise(service, 'post-start-timeout', sidecarOf(task))}.`,
     };
   }
   if (reason === TaskReason.OOM_KILLED) {
@@ -119,7 +117,7 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'oom-killed',
       text: 'ran out of memory',
       details: [error],
-      advice: oomAdvice(task, name),
+      ...oomAdvice(task, service),
     };
   }
   if (reason === TaskReason.LISTEN_TIMEOUT) {
@@ -127,16 +125,16 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'listen-timeout',
       text: `did not listen on a ${closedRoutedPort(task) ? 'routed' : 'published'} port in time`,
       details: [error],
-      advice: awaitedPortAdvice(task, service),
+      ...awaitedPortAdvice(task, service),
     };
   }
   if (reason === TaskReason.BAD_RESPONSES) {
-    const remedy = recordOf(service).candidate ? ` ${responseAdvice(service)}` : '';
+    const remedy = recordOf(service).candidate && advise` ${responseAdvice(service)}`;
     return {
       kind: 'bad-responses',
       text: 'failed the check of its responses',
       details: [error],
-      advice: `Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, raise ${timeoutSetting(service, mustStopFirst(service) ? 'listen' : 'response')}.${remedy}`,
+      ...advise`Look for the cause in "swarmctl service logs ${name}". If the new version is slow to start, ${raise(service, mustStopFirst(service) ? 'listen-timeout' : 'response-timeout')}.${remedy}`,
     };
   }
   if (reason === TaskReason.UNHEALTHY) {
@@ -144,57 +142,65 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'unhealthy',
       text: 'failed the health check',
       details: [error],
-      advice:
-        'Fix the application or its health check. If it only starts slowly, raise --health-start-period.',
+      ...advise`Fix the application or its health check. If it only starts slowly, ${raise(service, 'health-start-period', sidecarOf(task))}.`,
     };
   }
-  return reason === TaskReason.EXITED ? exitCause(task, name) : obstacleCause(task, error);
+  return reason === TaskReason.EXITED
+    ? exitCause(task, service)
+    : obstacleCause(task, service, error);
 }
 
-export function oomAdvice(task: Task, service: string): string {
-  return task.spec?.resources?.limits?.memoryBytes
-    ? `Raise the limit with "swarmctl service update --limit-memory SIZE ${service}", or use less memory.`
-    : "The node ran out of memory. Set --reserve-memory and --limit-memory on the node's services.";
+export function oomAdvice(task: Task, service: Service): Advice {
+  const sidecar = sidecarOf(task);
+  const owner = sidecarsIn(task.spec).find(({ name }) => name === sidecar) ?? task.spec;
+  if (owner?.resources?.limits?.memoryBytes)
+    return sentences(advise`${raise(service, 'memory-limit', sidecar)}, or use less memory.`);
+  const key = (setting: Setting) => settingName(remedySubject(service, sidecar), setting);
+  return advise`The node ran out of memory. Set ${key('memory-reservation')} and ${key('memory-limit')}, and likewise for the node's other services.`;
 }
 
-function exitCause(task: Task, service: string): FailureCause {
+function exitCause(task: Task, service: Service): FailureCause {
   const { status } = task;
   const code = status?.container?.exitCode ?? 0;
   const signal = SIGNALS[code] ? ` (${SIGNALS[code]})` : '';
-  const logs = `Look for the cause in "swarmctl service logs ${service}".`;
+  const logs = `Look for the cause in "swarmctl service logs ${serviceRef(service).name}".`;
   const cause = { kind: 'task-failed', text: `exited with code ${code}${signal}` } as const;
-  if (code === 0) return { ...cause, details: [], advice: endsByDesign(task) ?? logs };
+  if (code === 0) return { ...cause, details: [], advice: logs, ...endsByDesign(task, service) };
   // The runtime's reason, if any, follows the exit code.
   const details = status && !status.err.endsWith(`(${code})`) ? [status.err] : [];
   return { ...cause, details, advice: logs };
 }
 
 /** A server that has worked, and then exits with 0, was told to stop. */
-function endsByDesign(task: Task): string | undefined {
+function endsByDesign(task: Task, service: Service): Advice | undefined {
   const hasListened = openedPorts(listenStatusOf(task)).length > 0;
   if (hasListened || lifetime(task) >= RECOVERING_MS) return undefined;
-  const remedy = stackOf('task', task)
-    ? 'set restart: "no" in the Compose file'
-    : 'use --mode replicated-job';
-  return `A service's command must stay in the foreground. For work that ends, ${remedy}.`;
+  const remedy: Remedy = {
+    action: 'set',
+    service: remedySubject(service, sidecarOf(task)),
+    values: { restart: 'none' },
+  };
+  return advise`A service's command must stay in the foreground. For work that ends, ${remedy}.`;
 }
 
-function obstacleCause(task: Task, error: string): FailureCause {
+function obstacleCause(task: Task, service: Service, error: string): FailureCause {
   const reason = reasonOf(task);
   if (reason === TaskReason.DATA_UNAVAILABLE) {
     const { problem, advice } = splitRemedy(error);
     return { kind: 'volume-unavailable', text: `could not start: ${problem}`, details: [], advice };
   }
   const known = OBSTACLES[reason];
-  const advice = known?.advice ?? `Correct the service, or ${DAEMON_LOG}.`;
+  const given = known?.advice ?? `Correct the service, or ${DAEMON_LOG}.`;
+  const advice =
+    typeof given === 'string' ? { advice: given } : given(remedySubject(service, sidecarOf(task)));
   const isLoss = reason === TaskReason.HOST_REBOOTED || reason === TaskReason.RUNTIME_FAILED;
   if (isLoss && stateOf(task) !== TaskState.REJECTED)
-    return { kind: 'task-lost', text: `was lost: ${known?.text}`, details: [error], advice };
+    return { kind: 'task-lost', text: `was lost: ${known?.text}`, details: [error], ...advice };
   // A full disk also ends tasks that have run.
   const verb =
     reason === TaskReason.DISK_FULL && stateOf(task) === TaskState.FAILED
       ? 'failed'
       : 'could not start';
   const text = known ? `${verb}: ${known.text}` : verb;
-  return { kind: 'task-rejected', text, details: [error], advice };
+  return { kind: 'task-rejected', text, details: [error], ...advice };
 }

@@ -2,6 +2,8 @@
 
 import { MANY_WRITERS, VOLUME_POLICY_LABEL } from '../../../../common/data/volume-policy.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import {
   VolumeMove_Phase as Phase,
   type Service,
@@ -25,13 +27,14 @@ import { claimName } from '../../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import type { Context } from '../context.ts';
 import { listOf } from '../describe.ts';
+import { isHeldBack, LATER } from '../last-resort.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotsOf } from './slot-problems.ts';
 
 const SEPARATE_COPIES = `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, use a named volume with ${MANY_WRITERS}.`;
 
 /** An error for a slot that should have one copy, and a warning for copies that are separate by design. */
-export function leftDataProblems({ tx }: Context, service: Service): SlotProblem[] {
+export function leftDataProblems({ tx, now }: Context, service: Service): SlotProblem[] {
   if (serviceVolumes(service).length === 0) return [];
   // Between its runs, a cron job is judged by its last task.
   const tasks = service.cronStatus
@@ -39,14 +42,14 @@ export function leftDataProblems({ tx }: Context, service: Service): SlotProblem
     : slotsOf({ tx }, service).flatMap((slot) => slot.findLast(isRunnable) ?? []);
   return tasks.flatMap(
     (task) =>
-      splitData(tx, service, task) ??
+      splitData(tx, service, task, now) ??
       separateCopy(tx, task) ??
       scaledApart(tx, service, task) ??
       [],
   );
 }
 
-function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | undefined {
+function splitData(tx: ReadTx, service: Service, task: Task, now: number): SlotProblem | undefined {
   if (!localVolumesOf(service, task).some(hasOneCopy)) return undefined;
   for (const volume of taskVolumes(tx, task).filter(hasOneCopy)) {
     const { claim, policy } = volume;
@@ -57,7 +60,9 @@ function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | unde
     if (!other) continue;
     const [there, here] = [claimName(tx, other), claimName(tx, claim)];
     const keep =
-      copies.length > 1 || other.owners.length > 0 ? `adopt ${here}` : `release ${there}`;
+      copies.length > 1 || other.owners.length > 0
+        ? command('adopt-copy', here)
+        : command('release-volume', there);
     const first = mayRunAt(tx, task, other) ? '' : ", change the service's constraints and run";
     const nodes = listOf(copies, ({ nodeId }) => nodeName(tx, nodeId));
     return {
@@ -70,7 +75,12 @@ function splitData(tx: ReadTx, service: Service, task: Task): SlotProblem | unde
         policy === 'pin'
           ? []
           : ['with the label swarm.volume.policy=pin, tasks wait for their data instead'],
-      advice: `To use that copy instead${first}: "swarmctl volume adopt ${there}". To go on without it: "swarmctl volume ${keep}".`,
+      ...sentences(
+        advise`To use that copy instead${first}: ${command('adopt-copy', there)}.`,
+        isHeldBack(tx.get('node', other.nodeId), now, keep)
+          ? `Start ${nodeName(tx, other.nodeId)} first. ${LATER}`
+          : advise`To go on without it: ${keep}.`,
+      ),
     };
   }
   return undefined;

@@ -1,15 +1,21 @@
+import type { Advice } from '../../../../common/api/health/remedies.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { plural } from '../../../../common/base/text.ts';
 import { spacedBinarySize } from '../../../../common/formats/units.ts';
-import type { NodeRejection, Task } from '../../../../proto/gen/swarm/objects.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import type { Values } from '../../../../common/remedies/remedy.ts';
+import type { NodeRejection, Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
+import { unmatchedAdvice, unmatchedConstraint } from '../../../model/nodes/satisfies.ts';
 import { suggestAttribute, unknownAttributes } from '../../../model/nodes/unknown-attributes.ts';
+import { raise, replaceConstraint, setTo } from '../../../model/specs/remedy-subject.ts';
 import { reservationsIn } from '../../../model/specs/sidecars.ts';
+import type { ReadTx } from '../../../store/types.ts';
 import { filterContext } from '../../../workloads/scheduler/context.ts';
 import type { NodeInfo } from '../../../workloads/scheduler/node-info.ts';
 import { explainTask } from '../../../workloads/scheduler/schedule.ts';
 import type { Context } from '../context.ts';
-import { listOf, serviceRef, updateCommand } from '../describe.ts';
+import { listOf } from '../describe.ts';
 
 const MIB = 2 ** 20;
 
@@ -20,14 +26,14 @@ const RESOURCES = [
     name: 'CPU',
     step: 1e7,
     text: (amount: number): string => `${amount / 1e9} CPUs`,
-    flag: (amount: number): string => `--reserve-cpu ${amount / 1e9}`,
+    values: (amount: number): Values => ({ 'cpu-reservation': `${amount / 1e9}` }),
   },
   {
     field: 'memoryBytes',
     name: 'memory',
     step: 8 * MIB,
     text: (amount: number): string => spacedBinarySize(amount),
-    flag: (amount: number): string => `--reserve-memory ${amount / MIB}M`,
+    values: (amount: number): Values => ({ 'memory-reservation': `${amount / MIB}M` }),
   },
 ] as const;
 
@@ -35,7 +41,7 @@ interface Shortage {
   /** `not enough memory: …`. */
   readonly text: string;
   /** A reservation with which all waiting tasks fit. */
-  readonly flag: string;
+  readonly values: Values;
 }
 
 /** Lines for one filter. Beyond it, nodes that differ only in what was found share a line. */
@@ -64,7 +70,7 @@ const FILTERS: Readonly<Record<string, { label: string; advice: string }>> = {
   },
   MaxReplicas: {
     label: 'replicas per node',
-    advice: 'Raise --replicas-max-per-node, scale down, or add a node.',
+    advice: 'Scale down, or add a node.',
   },
   VolumeHold: {
     label: 'volume hold',
@@ -86,7 +92,7 @@ export function explainPending(
   context: Context,
   tasks: readonly Task[],
   summary: string,
-): { summary: string; details: string[]; advice: string } {
+): { summary: string; details: string[] } & Advice {
   const { tx, nodes } = context;
   const [task] = tasks;
   if (!task || nodes.size === 0) return { summary, details: [], advice: '' };
@@ -103,15 +109,16 @@ export function explainPending(
     full.flatMap(({ nodeId }) => nodes.get(nodeId) ?? []),
   );
   const service = tx.get('service', task.serviceId);
-  const flags = shortages.map(({ flag }) => flag).join(' ');
-  const command =
-    service && flags
-      ? ` If the tasks need less: ${updateCommand(serviceRef(service).name, flags)}.`
-      : '';
+  const values: Values = Object.assign({}, ...shortages.map((one) => one.values));
+  const lower =
+    service && shortages.length > 0 && advise`If the tasks need less: ${setTo(service, values)}.`;
   return {
     summary: [summary, ...shortages.map(({ text }) => text)].join('; '),
     details,
-    advice: `${adviceFor(task, byFilter)}${command}`,
+    ...sentences(
+      service && (constraintAdvice(tx, service, task) ?? filterAdvice(service, byFilter)),
+      lower,
+    ),
   };
 }
 
@@ -134,12 +141,28 @@ function distinct(values: readonly string[]): string {
   return others.length > 0 ? `${first} or ${plural(others.length, 'other value')}` : first;
 }
 
-function adviceFor(task: Task, byFilter: readonly NodeRejection[][]): string {
-  const [unknown] = unknownAttributes(task.spec?.placement?.constraints ?? []);
+/** No other remedy helps while a constraint matches no node. */
+function constraintAdvice(tx: ReadTx, service: Service, { spec }: Task): Advice | undefined {
+  const constraint = unmatchedConstraint(tx.all('node'), spec?.placement?.constraints ?? []);
+  if (!constraint) return undefined;
+  const [unknown] = unknownAttributes([constraint]);
   if (unknown) {
-    return `Replace ${unknown} with ${suggestAttribute(unknown)}, using --constraint-rm and --constraint-add of "swarmctl service update".`;
+    const known = suggestAttribute(unknown);
+    return advise`Replace ${unknown} with ${known}: ${replaceConstraint(
+      service,
+      constraint,
+      constraint.replace(unknown, () => known),
+    )}.`;
   }
-  return byFilter.flatMap(([first]) => FILTERS[first?.filter ?? '']?.advice || []).join(' ');
+  return advise`${unmatchedAdvice(constraint)}. To drop it: ${replaceConstraint(service, constraint)}.`;
+}
+
+function filterAdvice(service: Service, byFilter: readonly NodeRejection[][]): Advice {
+  const filters = byFilter.map(([first]) => first?.filter ?? '');
+  return sentences(
+    ...new Set(filters.map((filter) => FILTERS[filter]?.advice)),
+    filters.includes('MaxReplicas') && advise`Or ${raise(service, 'replicas-per-node')}.`,
+  );
 }
 
 function largestFirst<T>(groups: ReadonlyMap<string, T[]>): T[][] {
@@ -148,7 +171,7 @@ function largestFirst<T>(groups: ReadonlyMap<string, T[]>): T[][] {
 
 /** What `nodes` lack for `tasks`, which share a spec. The scheduler names generic resources itself. */
 function shortagesOf(tasks: readonly Task[], nodes: readonly NodeInfo[]): Shortage[] {
-  return RESOURCES.flatMap(({ field, name, step, text, flag }) => {
+  return RESOURCES.flatMap(({ field, name, step, text, values }) => {
     const wanted = reservationsIn(tasks[0]?.spec)?.[field] ?? 0;
     const free = nodes
       .map(({ node, reserved }) =>
@@ -161,7 +184,7 @@ function shortagesOf(tasks: readonly Task[], nodes: readonly NodeInfo[]): Shorta
     return {
       text: `not enough ${name}${where}: a task reserves ${text(wanted)}, with at most ${text(most)} free`,
       // One share stays free, for the next update's new task.
-      flag: flag(Math.floor(most / (tasks.length + 1) / step) * step),
+      values: values(Math.floor(most / (tasks.length + 1) / step) * step),
     };
   });
 }

@@ -1,26 +1,30 @@
+import type { Advice } from '../../../../common/api/health/remedies.ts';
 import { isIngressPort } from '../../../../common/edge/published-ports.ts';
 import { routedPortsOf } from '../../../../common/edge/routed-ports.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
+import type { Subject } from '../../../../common/remedies/subject.ts';
 import { targetOf, watchedPorts } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
-import type { ListenStatus, PortConfig } from '../../../../proto/gen/swarm/types.ts';
+import type { ListenStatus } from '../../../../proto/gen/swarm/types.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
 import { hasRestrictedPort } from '../../../model/networks/allow-lists.ts';
 import { routedPortRemedy } from '../../../model/routes/port-remedy.ts';
-import { stackOf } from '../../../store/index-keys.ts';
-import { timeoutSetting } from '../../../workloads/services/release-advice.ts';
-import { serviceRef, updateCommand } from '../describe.ts';
+import { raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
+import { serviceRef } from '../describe.ts';
 
 /** What to do about a routed or published port that the task has never opened. */
-export function portAdvice(task: Task, service: Service): string {
+export function portAdvice(task: Task, service: Service): Advice {
   const { name } = serviceRef(service);
   const status = listenStatusOf(task);
   const routed = closedRoutedPort(task);
   const remedy =
     status &&
-    (routed ? routedPortRemedy(service, routed, status) : publishedPortRemedy(task, name, status));
+    (routed
+      ? routedPortRemedy(service, routed, status)
+      : publishedPortRemedy(task, service, status));
   return (
     remedy ??
-    `If the server is not just slow to start, look for the cause in "swarmctl service logs ${name}".`
+    advise`If the server is not just slow to start, look for the cause in "swarmctl service logs ${name}".`
   );
 }
 
@@ -32,55 +36,43 @@ export function closedRoutedPort(task: Task): number | undefined {
 
 function publishedPortRemedy(
   task: Task,
-  service: string,
+  service: Service,
   status: ListenStatus,
-): string | undefined {
+): Advice | undefined {
   if (status.loopback.length) {
-    return 'Configure the server to listen on 0.0.0.0 or [::]: a published port does not reach loopback.';
+    return advise`Configure the server to listen on 0.0.0.0 or [::]: a published port does not reach loopback.`;
   }
   const [closed] = status.closed;
-  const change = closed && portChange(task, status, closed);
-  if (!change) return undefined;
-  if (!change.flags) return `${change.goal}.`;
-  const file = stackOf('task', task) ? ' Make the same change in the Compose file.' : '';
-  return `${change.goal}: ${updateCommand(service, change.flags)}.${file}`;
+  return closed ? portChange(task, remedySubject(service), status, closed) : undefined;
 }
 
 /** The same for a task that an update or a move waits for. */
-export function awaitedPortAdvice(task: Task, service: Service): string {
-  return `${portAdvice(task, service)} If it only needs longer, raise ${timeoutSetting(service, 'listen')}; with 0, new tasks start without a wait.`;
+export function awaitedPortAdvice(task: Task, service: Service): Advice {
+  return advise`${portAdvice(task, service)} If it only needs longer, ${raise(service, 'listen-timeout')}; with 0, new tasks start without a wait.`;
 }
 
 function portChange(
   task: Task,
+  service: Subject,
   { open, unpublished }: ListenStatus,
   closed: string,
-): { goal: string; flags?: string } | undefined {
-  const removal = `--publish-rm ${closed}`;
+): Advice | undefined {
   // Beside a working port, another listener is more likely an admin port, which must stay private.
   if (task.endpoint?.spec?.ports.some((port) => open.includes(targetOf(port))))
-    return { goal: `If ${closed} is not needed, unpublish it`, flags: removal };
+    return advise`If ${closed} is not needed, unpublish it: ${{ action: 'unpublish', service, port: closed }}.`;
   const isSameNumber = (port: string) => Number.parseInt(port, 10) === Number.parseInt(closed, 10);
   const found = unpublished.find(isSameNumber) ?? open[0] ?? unpublished[0];
   if (!found) return undefined;
   const goal = `If ${found} is the port for clients, publish it instead of ${closed}`;
   const ports = watchedPorts(task.endpoint?.spec).filter((port) => targetOf(port) === closed);
   // A command without these options would publish the port more widely, or differently.
-  if (
+  const hasOptions =
     hasRestrictedPort(task) ||
-    ports.some((port) => port.on?.names.length || port.preferLocal || port.proxyProtocol)
-  )
-    return { goal };
-  return { goal, flags: [removal, ...ports.map((port) => publishFlag(port, found))].join(' ') };
-}
-
-function publishFlag(port: PortConfig, target: string): string {
-  const [number, protocol] = target.split('/');
-  const fields = [
-    port.publishedPort !== 0 && `published=${port.publishedPort}`,
-    `target=${number}`,
-    protocol !== 'tcp' && `protocol=${protocol}`,
-    !isIngressPort(port) && 'mode=host',
-  ];
-  return `--publish-add ${fields.filter(Boolean).join(',')}`;
+    ports.some((port) => port.on?.names.length || port.preferLocal || port.proxyProtocol);
+  if (hasOptions && !service.file) return advise`${goal}.`;
+  const entries = ports.map((port) => ({
+    published: port.publishedPort,
+    isHostMode: !isIngressPort(port),
+  }));
+  return advise`${goal}: ${{ action: 'republish', service, port: closed, to: found, entries }}.`;
 }

@@ -1,9 +1,11 @@
+import type { Advice } from '../../../../common/api/health/remedies.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
 import { listeningText } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
 import { type Fault, faultText, type Serving, servingOf } from '../../../model/serving.ts';
+import { operation } from '../../../model/specs/remedy-subject.ts';
 import type { Context } from '../context.ts';
-import { serviceRef } from '../describe.ts';
 import { overlayAdvice } from '../nodes/overlay-findings.ts';
 import { closedRoutedPort, portAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
@@ -23,23 +25,23 @@ export function servingProblems(
       since: status ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
       text: `running, but ${faultText(fault)}${status ? `; ${listeningText(status)}` : ''}`,
       details: [],
-      advice: adviceFor(context, fault, service),
+      ...adviceFor(context, fault, service),
     };
   });
 }
 
-function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): string {
-  const { name } = serviceRef(service);
+function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): Advice {
+  const restart = operation('restart', service);
   switch (kind) {
     case 'not-listening':
       return portAdvice(task, service);
     case 'port-closed':
-      return `Restart the tasks: "swarmctl service update --force ${name}". With a health check, that is automatic.`;
+      return advise`Restart the service: ${restart}. With a health check, that is automatic.`;
     case 'task-paused':
-      return `Replace the tasks with "swarmctl service update --force ${name}", or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
+      return advise`Restart the service with ${restart}, or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
     case 'overlay-unreachable':
-      return overlayAdvice(tx);
+      return { advice: overlayAdvice(tx) };
     case 'conntrack-full':
-      return 'Raise the sysctl net.netfilter.nf_conntrack_max on that node.';
+      return advise`Raise the sysctl net.netfilter.nf_conntrack_max on that node.`;
   }
 }

@@ -1,8 +1,9 @@
 import type { Culprit, FindingKind, Severity } from '../../../../common/api/health/findings.ts';
+import type { Advice } from '../../../../common/api/health/remedies.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 
 /** What is wrong with one slot. Slots with the same kind, severity and text share a finding. */
-export interface SlotProblem {
+export interface SlotProblem extends Advice {
   readonly kind: FindingKind;
   readonly severity: Severity;
   readonly task: Task;
@@ -11,7 +12,6 @@ export interface SlotProblem {
   /** Follows the names of the tasks, so it must suit one and several. */
   readonly text: string;
   readonly details: readonly string[];
-  readonly advice: string;
   /** The slot keeps failing and restarting, whatever the cause that `kind` names. */
   readonly isCrashLoop?: boolean;
   /** By default that of `kind`. */

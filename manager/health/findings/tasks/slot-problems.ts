@@ -1,5 +1,7 @@
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { plural } from '../../../../common/base/text.ts';
+import { advise, sentences } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import { SEED_CONFLICT_ADVICE } from '../../../../common/workloads/tasks/errors.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
@@ -10,7 +12,8 @@ import { isCompletedSlot, isCompletedTask } from '../../../model/services/comple
 import { latestIteration } from '../../../model/services/jobs.ts';
 import { slotKey } from '../../../model/services/slots.ts';
 import { isGlobal, isJob } from '../../../model/specs/modes.ts';
-import { isOwnFailure, reasonOf, sidecarOf } from '../../../model/tasks/reason.ts';
+import { operation } from '../../../model/specs/remedy-subject.ts';
+import { isOwnFailure, reasonOf } from '../../../model/tasks/reason.ts';
 import { isExhausted, restartOf } from '../../../model/tasks/restart-policy.ts';
 import {
   byAge,
@@ -23,7 +26,7 @@ import {
 import type { Context } from '../context.ts';
 import { serviceRef } from '../describe.ts';
 import { activeRuns } from './cron-findings.ts';
-import { failureCause, oomAdvice, sidecarOomAdvice } from './failure-cause.ts';
+import { failureCause, oomAdvice } from './failure-cause.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { noticeProblem } from './task-notices.ts';
 import { startProblem, unplacedProblem } from './waiting-tasks.ts';
@@ -144,7 +147,6 @@ function seedConflict(task: Task): SlotProblem | undefined {
 /** The OOM killer chose a child process, and the container kept running. */
 function survivedOom(service: Service, task: Task): SlotProblem | undefined {
   if (reasonOf(task) !== TaskReason.OOM_KILLED) return undefined;
-  const sidecar = sidecarOf(task);
   return {
     kind: 'oom-killed',
     severity: 'warning',
@@ -152,7 +154,7 @@ function survivedOom(service: Service, task: Task): SlotProblem | undefined {
     since: stateSince(task),
     text: 'lost a process to the OOM killer and kept running',
     details: [task.status?.message ?? ''],
-    advice: sidecar ? sidecarOomAdvice(sidecar) : oomAdvice(task, serviceRef(service).name),
+    ...oomAdvice(task, service),
   };
 }
 
@@ -178,16 +180,19 @@ function stoppedProblem(
   const policy = isCounted
     ? `the limit of ${plural(maxAttempts, 'restart')} is reached`
     : 'the restart condition allows no restart';
-  const command = service.cronStatus ? 'job run' : 'service update --force';
+  const again = isJob(service)
+    ? command('run-job', serviceRef(service).name)
+    : operation('restart', service);
   const retry = service.stackStamp?.preStartOf
     ? 'The next deploy of the stack runs this step again.'
-    : `To run it again: "swarmctl ${command} ${serviceRef(service).name}".`;
+    : advise`To run it again: ${again}.`;
   return {
     ...problem,
     kind: isJob(service) ? 'job-failed' : 'restarts-exhausted',
     severity: 'error',
     text: `${problem.text}; ${policy}`,
-    advice: `${problem.advice} ${retry}`.trim(),
-    ...(isIntended && { kind: 'task-stopped', severity: 'info', advice: retry }),
+    remedies: undefined,
+    ...sentences(!isIntended && problem, retry),
+    ...(isIntended && { kind: 'task-stopped', severity: 'info' }),
   };
 }

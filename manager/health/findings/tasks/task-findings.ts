@@ -56,7 +56,7 @@ function groupFinding(
   const nodes = listOf(nodeIds, (id) => nodeName(tx, id));
   // The names of a global service's tasks include their nodes.
   const where = nodes && !isGlobalTask(tx, latest.task) ? ` on ${nodes}` : '';
-  const { kind, severity, text, details, advice, culprit } = latest;
+  const { kind, severity, text, details, advice, remedies, culprit } = latest;
   return {
     kind,
     severity,
@@ -65,6 +65,7 @@ function groupFinding(
     summary: `${names}${where} ${text}`,
     details,
     advice,
+    ...(remedies && { remedies }),
     task: evidenceOf(tx, latest.task),
     ...(culprit && { culprit }),
     graceMs: graceMsOf(latest),

@@ -3,10 +3,12 @@
 import type { Finding } from '../../../../common/api/health/findings.ts';
 import { plural } from '../../../../common/base/text.ts';
 import { formatDuration } from '../../../../common/formats/duration.ts';
+import { advise } from '../../../../common/remedies/advise.ts';
 import { containersIn, stopGraceMs } from '../../../../common/workloads/tasks/containers.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { rolloutOf } from '../../../model/releases/facts.ts';
+import { raise } from '../../../model/specs/remedy-subject.ts';
 import { reasonOf, subjectOf } from '../../../model/tasks/reason.ts';
 import { stateOf, stateSince } from '../../../model/tasks/tasks.ts';
 import { REQUESTS_CUT_SHOWN_MS, SLOW_START_MS } from '../../../model/thresholds.ts';
@@ -68,6 +70,6 @@ export function requestsCutFinding({ tx, now }: Context, service: Service): Find
     since: new Date(stateSince(first)).toISOString(),
     summary: `${plural(count, 'request')} in flight ${count === 1 ? 'was' : 'were'} cut when the stop grace period of ${formatDuration(used)} ended`,
     details: current > used ? [`The new tasks have ${formatDuration(current)}.`] : [],
-    advice: `Set stop_grace_period in the Compose file above the longest request, or run "swarmctl service update --stop-grace-period DURATION ${object.name}". It applies to new tasks.`,
+    ...advise`To outlast the longest request, ${raise(service, 'stop-grace-period')}. It applies to new tasks.`,
   };
 }

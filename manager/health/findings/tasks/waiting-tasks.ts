@@ -1,4 +1,5 @@
 import { isRouted } from '../../../../common/edge/routed-ports.ts';
+import { containersIn } from '../../../../common/workloads/tasks/containers.ts';
 import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { createdAt } from '../../../model/meta.ts';
@@ -10,10 +11,11 @@ import { stateOf } from '../../../model/tasks/tasks.ts';
 import { SLOW_LISTEN_MS, SLOW_START_MS } from '../../../model/thresholds.ts';
 import { holdAgainst } from '../../../model/volumes/holds.ts';
 import { awaitingRestore, restoresOfTask } from '../../../model/volumes/restores.ts';
+import { dataObstacleOf } from '../../../workloads/scheduler/filters/volumes.ts';
 import { volumeAffinity } from '../../../workloads/scheduler/volume-affinity.ts';
 import type { Context } from '../context.ts';
 import { splitRemedy, stateName } from '../describe.ts';
-import { withRelease } from '../last-resort.ts';
+import { obstacleAdvice } from '../last-resort.ts';
 import { awaitedPortAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
@@ -45,7 +47,8 @@ export function unplacedProblem(context: Context, task: Task): SlotProblem {
     const kind = restore.run.error ? 'volume-unavailable' : 'volume-held';
     return waitFor(awaitingRestore(restore), kind);
   }
-  const { obstacle, pins } = volumeAffinity(tx, task);
+  const affinity = volumeAffinity(tx, task);
+  const { obstacle, pins } = affinity;
   const [pin] = pins;
   const hold = holdAgainst(tx, task, pin?.nodeId ?? task.nodeId);
   if (hold) {
@@ -58,9 +61,14 @@ export function unplacedProblem(context: Context, task: Task): SlotProblem {
     };
   }
   if (obstacle && obstacle === jobObstacle(tx, task)) return waitFor(obstacle, 'volume-held');
-  if (obstacle || (pin && ![TaskReason.NO_NODE, TaskReason.NO_ADDRESS].includes(reasonOf(task)))) {
-    const wait = waitFor(obstacle ?? error, 'volume-unavailable');
-    return { ...wait, advice: withRelease(context, task, wait.advice) };
+  const awaitsData =
+    pin &&
+    !affinity.fitsNoNode &&
+    ![TaskReason.NO_NODE, TaskReason.NO_ADDRESS].includes(reasonOf(task));
+  if (obstacle || awaitsData) {
+    const cause = dataObstacleOf(affinity);
+    const wait = waitFor(cause?.text ?? obstacle ?? error, 'volume-unavailable');
+    return cause ? { ...wait, ...obstacleAdvice(cause, context.now) } : wait;
   }
   // The details and the advice are computed once for all such tasks of a service.
   const problem = { ...base, kind: 'unschedulable', advice: '' } as const;
@@ -84,7 +92,7 @@ export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
       since,
       text: `not running yet: ${message}`,
       details: [],
-      advice: awaitedPortAdvice(task, service),
+      ...awaitedPortAdvice(task, service),
     };
   }
   const hasProgress = stateOf(task) === TaskState.PREPARING && message !== 'preparing';
@@ -115,19 +123,28 @@ function startPhase(task: Task): { text: string; advice: string } {
         'Read its logs. The listen and response timeouts of the service set how long it may take.',
     };
   }
-  if (state === TaskState.STARTING) {
-    const spec = task.endpoint?.spec;
-    const container = task.status?.container?.containerId.slice(0, 12);
-    return {
-      text:
-        spec?.ports.length || isRouted(spec)
-          ? `waiting for the health check to pass, or for a ${isRouted(spec) ? 'routed' : 'published'} port to open`
-          : 'waiting for the health check to pass',
-      advice: `"swarmctl inspect ${container || 'CONTAINER'}" on that node shows the results under State.Health.`,
-    };
-  }
+  if (state === TaskState.STARTING) return startingPhase(task);
   if (task.desiredState === TaskState.READY) {
     return { text: 'waiting for the previous task to stop, or for the restart delay', advice: '' };
   }
   return { text: stateName(task), advice: 'Check the nodes with "swarmctl why".' };
+}
+
+/** Only the node knows whether an image has a health check, so only one in the spec is named. */
+function startingPhase({ spec, endpoint, status }: Task): { text: string; advice: string } {
+  const inspect = `"swarmctl inspect ${status?.container?.containerId.slice(0, 12) || 'CONTAINER'}" on that node`;
+  const hasCheck = containersIn(spec).some(
+    ({ healthcheck }) => (healthcheck?.test[0] ?? 'NONE') !== 'NONE',
+  );
+  const kind = isRouted(endpoint?.spec) ? 'routed' : endpoint?.spec?.ports.length && 'published';
+  const port = kind ? `, or for a ${kind} port to open` : '';
+  return hasCheck
+    ? {
+        text: `waiting for the health check to pass${port}`,
+        advice: `${inspect} shows the results under State.Health.`,
+      }
+    : {
+        text: `waiting for the container to become ready${port}`,
+        advice: `Read its logs. ${inspect} shows its state.`,
+      };
 }

@@ -91,7 +91,7 @@ export function snapshotPlan(
   const group = snapshotGroup(tx, volume);
   if (!group) {
     const copies = homeCopies(tx, volume);
-    if (copies.length > 0) return blocked(severalCopies(tx, volume, copies));
+    if (copies.length > 0) return blocked(severalCopies(tx, volume, copies).text);
     const { standby, backups } = tx.get('protection', volume) ?? {};
     const hasData = Boolean(standby?.copy ?? backups?.lastSuccessAt);
     return { obstacle: `no node has volume ${volume}`, hasData };
@@ -217,7 +217,7 @@ function obstacleOf(
   if (tx.find('move', { volume }).some(isActive)) return `volume ${volume} is being moved`;
   const hold = tx.get('hold', claim.id);
   if (hold) return `volume ${volume} is held for ${hold.reason}`;
-  if (copyState(claim) !== 'current') return unusableCopy(tx, claim, rivalsOf(tx, claim));
+  if (copyState(claim) !== 'current') return unusableCopy(tx, claim, rivalsOf(tx, claim)).text;
   const isBehind = claim.desiredStamp || tx.get('node', nodeId)?.volumesUnreported;
   return isBehind ? `${where}, which has not reported its state yet` : undefined;
 }

@@ -40,7 +40,8 @@ export function homeOf(tx: ReadTx, volume: string): Home {
   if (claim.isReplaced || (copy && claim.stamp && !succeeds(claim, copy)))
     return lost(`on ${node} was replaced by other data`);
   const all = [...new Set([...copies, ...rivalsOf(tx, claim)])];
-  if (all.length > 1) return { state: 'unknown', claim, problem: severalCopies(tx, volume, all) };
+  if (all.length > 1)
+    return { state: 'unknown', claim, problem: severalCopies(tx, volume, all).text };
   return { state: 'healthy', claim };
 }
 

@@ -1,9 +1,13 @@
+import type { Advice } from '../../../../common/api/health/remedies.ts';
 import { truncatedList } from '../../../../common/base/text.ts';
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
+import { advise, alternatives } from '../../../../common/remedies/advise.ts';
+import { command } from '../../../../common/remedies/commands.ts';
 import { NodeSpec_Availability as Availability } from '../../../../proto/gen/swarm/specs.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { isDown } from '../../../model/nodes/nodes.ts';
-import { describeData } from '../../../model/volumes/obstacles.ts';
+import type { DataObstacle, LastResort } from '../../../model/volumes/obstacles.ts';
+import { dataObstacle, describeData } from '../../../model/volumes/obstacles.ts';
 import { admitsNode, type Pin, type VolumeAffinity } from '../volume-affinity.ts';
 import { checkOf, type Filter, type Mismatch, nodes } from './filter.ts';
 
@@ -17,20 +21,7 @@ export const volumeClaimFilter: Filter = {
     return {
       passes: ({ node }) => admitsNode(affinity, node.id),
       why: ({ node }) => mismatchOf(affinity, node.id),
-      explain(reasonOf) {
-        const [first] = pins;
-        if (obstacle || !first) return obstacle;
-        // A move needs both nodes, so a lost one is the first problem.
-        const lost = pins.find(({ node }) => isDown(node));
-        if (lost)
-          return unavailableData(
-            lost,
-            pins.filter(({ nodeId }) => nodeId === lost.nodeId),
-            reasonOf,
-          );
-        const other = pins.find(({ nodeId }) => nodeId !== first.nodeId);
-        return other ? splitData(first, other) : unavailableData(first, pins, reasonOf);
-      },
+      explain: (reasonOf) => obstacle ?? dataObstacleOf(affinity, reasonOf)?.text,
     };
   },
   summary: (count, mismatches) =>
@@ -56,51 +47,71 @@ function mismatchOf({ obstacle, pins, choices, stale }: VolumeAffinity, id: stri
   return { wanted, had: `${STALE}, ${remedy}` };
 }
 
-function splitData(one: Pin, other: Pin): string {
+/** Why the task cannot have its data. `reasonOf` says why another filter rejects a node. */
+export function dataObstacleOf(
+  { obstacle, cause, pins, fitsNoNode }: VolumeAffinity,
+  reasonOf?: (nodeId: string) => string | undefined,
+): DataObstacle | undefined {
+  const [first] = pins;
+  if (obstacle || !first || fitsNoNode) return cause;
+  // A move needs both nodes, so one that is not ready is the first problem.
+  const lost =
+    pins.find(({ node }) => isDown(node)) ??
+    pins.find(({ node }) => node?.status?.state !== NodeState.READY);
+  if (lost)
+    return unavailableData(
+      lost,
+      pins.filter(({ nodeId }) => nodeId === lost.nodeId),
+    );
+  const other = pins.find(({ nodeId }) => nodeId !== first.nodeId);
+  return other ? splitData(first, other) : unavailableData(first, pins, reasonOf?.(first.nodeId));
+}
+
+function splitData(one: Pin, other: Pin): DataObstacle {
   const [a, b] = isBindName(other.volume) ? [other, one] : [one, other];
   const places = `${describeData(a.volume)} is on ${a.nodeName}, but ${describeData(b.volume)} is on ${b.nodeName}`;
   const remedy = isBindName(b.volume)
     ? 'mount only one'
-    : `run "swarmctl volume move ${nameOf(b)} --to ${a.nodeName}"`;
-  return `${places}: ${remedy}, ${orRelease([b])}`;
+    : command('move-volume', nameOf(b), '--to', a.nodeName);
+  return dataObstacle(places, alternatives([remedy, command('release-volume', nameOf(b))]));
 }
 
-function unavailableData(
-  pin: Pin,
-  all: readonly Pin[],
-  reasonOf: (nodeId: string) => string | undefined,
-): string | undefined {
-  const problem = problemOf(pin, reasonOf(pin.nodeId));
-  // A node that is not ready may only be rebooting. Findings offer a release once that is unlikely.
-  const release =
-    pin.node && pin.node.status?.state !== NodeState.READY ? '' : `, ${orRelease(all)}`;
+/** Undefined if the node of `pin`, which has `all`, can run the task. */
+function unavailableData(pin: Pin, all: readonly Pin[], reason?: string): DataObstacle | undefined {
+  const { node, nodeName, recovery } = pin;
   const others = all.filter((other) => other !== pin).map(({ volume }) => describeData(volume));
   const list = truncatedList(others, VOLUMES_SHOWN);
-  const rest = `${release}${list && `; the task also needs ${list} from there`}`;
-  return problem && `${describeData(pin.volume)} is on ${pin.nodeName}, which ${problem}${rest}`;
-}
-
-/** The node's problem and its remedy. Undefined if it can run the task. */
-function problemOf(pin: Pin, reason: string | undefined): string | undefined {
-  const { node, nodeName, recovery } = pin;
+  const which = (problem: string, remedy: Advice, lastResort?: LastResort) =>
+    dataObstacle(
+      `${describeData(pin.volume)} is on ${nodeName}, which ${problem}`,
+      advise`${remedy}${list && `; the task also needs ${list} from there`}`,
+      lastResort,
+    );
+  const release = command('release-volume', ...all.map(nameOf));
   if (!node)
-    return `was removed from the swarm: join that machine again, or ${recovery ?? 'restore the volume from a backup'}`;
+    return which(
+      'was removed from the swarm',
+      alternatives([
+        'join that machine again',
+        recovery ?? 'restore the volume from a backup',
+        release,
+      ]),
+    );
   if (isDown(node))
-    return `is down: start the node${recovery ? `, or if it is lost, give up its latest writes and ${recovery}` : ''}`;
-  if (node.status?.state !== NodeState.READY) return 'is not connected: wait for the node';
-  const move = isBindName(pin.volume)
-    ? ''
-    : `, or run "swarmctl volume move ${nameOf(pin)} --to NODE"`;
+    return which('is down', advise`start the node`, {
+      node,
+      remedies: recovery ? [recovery, release] : [release],
+    });
+  if (node.status?.state !== NodeState.READY)
+    return which('is not connected', advise`wait for the node`);
+  const move = !isBindName(pin.volume) && command('move-volume', nameOf(pin), '--to', 'NODE');
   const availability = node.spec?.availability ?? Availability.ACTIVE;
-  if (availability === Availability.ACTIVE) {
-    return reason && `cannot run the task (${reason}): fix that${move}`;
-  }
+  if (availability === Availability.ACTIVE)
+    return reason
+      ? which(`cannot run the task (${reason})`, alternatives(['fix that', move, release]))
+      : undefined;
   const state = availability === Availability.DRAIN ? 'drained' : 'paused';
-  return `is ${state}: run "swarmctl node update --availability active ${nodeName}"${move}`;
-}
-
-function orRelease(pins: readonly Pin[]): string {
-  return `or give up the data with "swarmctl volume release ${pins.map(nameOf).join(' ')}"`;
+  return which(`is ${state}`, alternatives([command('activate-node', nodeName), move, release]));
 }
 
 function nameOf({ nodeName, volume }: Pin): string {

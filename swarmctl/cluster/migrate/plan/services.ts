@@ -86,7 +86,7 @@ export function planService(
   const sockets = mountsOf(spec).filter(({ Source = '' }) => DOCKER_SOCKET.test(Source));
   if (sockets.length > 0)
     notes.add(
-      `${name} gets ${SWARMD_SOCKET} in place of docker.sock. That is root access: consider "swarmctl service update --api-socket".`,
+      `${name} gets ${SWARMD_SOCKET} in place of docker.sock. That is root access: consider "swarmctl service update --api-socket", or x-swarm.api_socket for a stack.`,
     );
   const mounts = [
     ...sockets.map((mount) => ({ ...mount, Source: SWARMD_SOCKET })),

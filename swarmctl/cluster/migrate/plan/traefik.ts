@@ -1,5 +1,7 @@
 // Suggests routes for Traefik's labels. It applies none, since Traefik may still publish ports 80 and 443.
+
 import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { shellWord, splitOnce } from '../../../../common/base/text.ts';
 import { parseRoute } from '../../../../common/edge/routes/parse.ts';
 import { listed, unique } from './scope.ts';
@@ -29,6 +31,9 @@ export function routeSuggestions({ Name = '', Labels = {} }: ServiceSpec): strin
   });
   const flags = unique(routers.flatMap(routesOf)).map((route) => `--route-add ${shellWord(route)}`);
   const others = unique(routers.flatMap((router) => router.others));
+  const file = Labels[STACK_LABEL]
+    ? ', add these routes to x-routes in the Compose file, and until its next deploy run'
+    : '';
   const caveat =
     others.length > 0
       ? ` (first add options for ${listed(others)}, which may restrict access)`
@@ -36,7 +41,7 @@ export function routeSuggestions({ Name = '', Labels = {} }: ServiceSpec): strin
   return [
     ...(flags.length > 0
       ? [
-          `to replace Traefik${caveat}: swarmctl service update ${flags.join(' ')} ${shellWord(Name)}`,
+          `to replace Traefik${caveat}${file}: swarmctl service update ${flags.join(' ')} ${shellWord(Name)}`,
         ]
       : []),
     ...routers

@@ -1,6 +1,6 @@
 import type { EndpointPort, ServiceObject } from '../../../../common/api/docker/objects.ts';
-import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
-import { shellWord } from '../../../../common/base/text.ts';
+import { wording } from '../../../../common/remedies/advise.ts';
+import { apiSubject } from '../../../../common/remedies/subject.ts';
 import type { Listener } from '../facts/facts.ts';
 
 /** Why a port rarely needs to be open to everyone, and how to close it. */
@@ -36,11 +36,8 @@ export function serviceRisk(
   { Spec }: ServiceObject,
   { TargetPort, Protocol }: EndpointPort,
 ): Risk | undefined {
-  const stack = Spec.Labels?.[STACK_LABEL];
-  const port = Protocol === 'tcp' ? TargetPort : `${TargetPort}/${Protocol}`;
-  const removal = stack
-    ? `remove it from the Compose file of stack ${stack}`
-    : `run \`swarmctl service update --publish-rm ${port} ${shellWord(Spec.Name)}\``;
+  const port = `${TargetPort}/${Protocol}`;
+  const removal = wording({ action: 'unpublish', service: apiSubject(Spec), port });
   const remedy = `Services on a shared network need no published port: ${removal}. To keep it for some clients, publish it with allow=CIDR.`;
   return backendRisk(TargetPort, remedy);
 }

@@ -4,7 +4,8 @@
 import type { FastifyRequest } from 'fastify';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import type { JsonReader } from '../../../../common/formats/json/reader.ts';
-import { defaultOrderOf, mustStopFirst } from '../../../../manager/index.ts';
+import { wording } from '../../../../common/remedies/advise.ts';
+import { defaultOrderOf, mustStopFirst, setTo } from '../../../../manager/index.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import {
@@ -42,7 +43,7 @@ export function stopFirstWarnings(service: Service, before: Service | undefined)
   if (defaultOrderOf({ ...spec, update: undefined }) !== Order.START_FIRST) return [];
   if (before?.spec?.routing && defaultOrderOf(before.spec) === Order.STOP_FIRST) return [];
   const remedy = spec.annotations?.labels[STACK_LABEL]
-    ? 'set "order: start-first" in deploy.update_config'
+    ? wording(setTo(service, { 'update-order': 'start-first' }))
     : `run "docker service update --update-order start-first ${spec.annotations?.name}"`;
   return [
     `Updates will stop each task before its replacement starts, so requests to the service's routes may fail: stop-first is Docker's default once any update setting is given. Unless that is intended, ${remedy}`,

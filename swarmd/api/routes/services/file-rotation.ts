@@ -3,11 +3,10 @@
 import { failedPrecondition, invalid } from '../../../../common/base/errors.ts';
 import { nextVersion, versionOf } from '../../../../common/workloads/file-versions.ts';
 import {
+  deployingStack,
   latestVersion,
   namedFile,
-  owningStack,
   type ReadTx,
-  stackOf,
 } from '../../../../manager/index.ts';
 import type { Config } from '../../../../proto/gen/swarm/objects.ts';
 import { type ConfigSpec, SecretSpec } from '../../../../proto/gen/swarm/specs.ts';
@@ -49,8 +48,8 @@ export const fileRotationRoutes: RouteGroup = (app, { node }) => {
 function rotatable(tx: ReadTx, kind: Kind, reference: string): Config {
   const latest = latestVersion(tx, kind, reference);
   const { base } = versionOf(namedFile(latest));
-  const stack = stackOf(kind, latest);
-  if (stack === undefined || stack !== owningStack('config', latest)) return latest;
+  const stack = deployingStack(latest);
+  if (stack === undefined) return latest;
   throw failedPrecondition(
     `${kind} ${base} belongs to stack ${stack}`,
     `Change its source, and run "swarmctl stack deploy ${stack}".`,

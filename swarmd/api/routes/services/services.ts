@@ -334,7 +334,7 @@ function warningsOf(
 ): string[] {
   const reported = manager.readLocal((tx) => ofService(reportedPortsInUse(tx), service));
   return [
-    ...(service.stopped ? [`the service is stopped. ${startAdvice(service)}`] : []),
+    ...(service.stopped ? [`the service is stopped. ${startAdvice(service).advice}`] : []),
     ...specWarnings(manager, service),
     ...portWarnings(new Map([...reported, ...found])),
   ];

@@ -172,7 +172,7 @@ test('a database, the metrics and Docker get a remedy, unless a firewall blocks 
     /9323.*metrics-addr/,
     /4243.*root/,
     /6379.*Redis/,
-    /15432.*PostgreSQL.*--publish-rm 5432 db.*allow=/,
+    /15432.*PostgreSQL.*--publish-rm 5432\/tcp db.*allow=/,
   ]) {
     assert.match(text('open'), remedy);
   }

@@ -59,7 +59,7 @@ export function moveGroup(tx: ReadTx, nodeId: string, wanted: readonly string[])
 
 function requireCurrent(tx: ReadTx, { volume, fromNodeId, toNodeId }: MoveVolumeRequest): void {
   const claim = tx.get('claim', claimId(fromNodeId, volume));
-  if (claim && isRewound(claim)) throw failedPrecondition(unusableCopy(tx, claim, []));
+  if (claim && isRewound(claim)) throw failedPrecondition(unusableCopy(tx, claim, []).text);
   if (claim && ['stale', 'missing'].includes(copyState(claim))) {
     const hint = '"swarmctl volume ls --cluster" shows the current copy.';
     throw failedPrecondition(`volume ${copyName(tx, claim)} is ${copyState(claim)}`, hint);

@@ -155,7 +155,7 @@ function selectBackups(
 function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): void {
   requireNoRestore(tx, volume);
   const unreported = [...tx.all('node')].find((node) => node.volumesUnreported && !isDown(node));
-  if (unreported) throw failedPrecondition(unreportedNode(tx, volume, unreported));
+  if (unreported) throw failedPrecondition(unreportedNode(tx, volume, unreported).text);
   for (const claim of tx.find('claim', { volume })) {
     if (mustBeNew)
       throw conflict(

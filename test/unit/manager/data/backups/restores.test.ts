@@ -90,7 +90,7 @@ test('a half-installed group stays stopped, and completes elsewhere once its nod
   await assert.rejects(bench.cancel(run()), /cannot be cancelled/);
   await bench.down('a');
   await bench.run(MINUTE);
-  assert.match(run().error, /node a is down\n.*node rm a/);
+  assert.match(run().error, /node a is down\nStart the node(?!.*node rm)/);
   await bench.api.removeNode({ nodeId: 'a', force: true });
   await bench.run(MINUTE);
   assert.deepEqual(

@@ -22,6 +22,6 @@ test('a task that waits for a lost volume offers the start of its node, then the
   const errors = bench.store.view((tx) => [...tx.all('task')].map(({ status }) => status?.err));
   assert.match(
     errors.join(),
-    /start the node, or if it is lost, give up its latest writes and .*"swarmctl volume promote data";/,
+    /start the node;.* if the node is lost, .*"swarmctl volume promote data" \(loses any later writes\)/,
   );
 });

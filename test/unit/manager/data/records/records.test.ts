@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inventoryDigest } from '../../../../../common/data/volume-stamp.ts';
+import { command } from '../../../../../common/remedies/commands.ts';
 import { updateClaim } from '../../../../../manager/model/volumes/claims.ts';
 import { homeCopies } from '../../../../../manager/model/volumes/copies/snapshot-group.ts';
 import { claimedVolumes } from '../../../../../manager/nodes/dispatcher/reports/claimed-volumes.ts';
 import { needsFullReport } from '../../../../../manager/nodes/dispatcher/reports/volume-reports.ts';
+import { dataObstacleOf } from '../../../../../manager/workloads/scheduler/filters/volumes.ts';
+import { volumeAffinity } from '../../../../../manager/workloads/scheduler/volume-affinity.ts';
 import { VolumeMove_Phase as Phase } from '../../../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State, VolumeStamp } from '../../../../../proto/gen/swarm/volumes.ts';
 import { recordBench, USED_BY_DB } from './record-bench.ts';
@@ -157,7 +160,11 @@ test('the copy that a move left is offered once the home is lost, and never its 
   await bench.create();
   await bench.down('b');
   await bench.run(120_000);
-  assert.match(bench.places(), /is down: start the node, .*"swarmctl volume adopt a\/data"/);
+  assert.match(bench.places(), /is down: start the node$/);
+  const lastResorts = bench.store.view((tx) =>
+    [...tx.all('task')].map((task) => dataObstacleOf(volumeAffinity(tx, task))?.lastResort),
+  );
+  assert.deepEqual(lastResorts.at(-1)?.remedies[0], command('adopt-older-copy', 'a/data'));
   await bench.down('c');
   await bench.settled(bench.control.releaseVolume({ nodeId: 'b', volume: 'data' }));
   assert.match(bench.places(), /"swarmctl volume adopt a\/data"/);

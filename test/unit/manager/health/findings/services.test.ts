@@ -91,7 +91,7 @@ test('a start becomes slow after 30 s', async () => {
   await world.task('web', { status: { state: TaskState.STARTING } });
   assert.match(String(await world.summaries('web')), /^info starting/);
   await world.clock.advance(30_000);
-  assert.match(String(await world.summaries('web')), /^warning slow-start: .* health check/);
+  assert.match(String(await world.summaries('web')), /^warning slow-start: .* to become ready/);
 });
 
 test('an exhausted restart policy, and a failed job', async () => {
@@ -175,9 +175,11 @@ test('a name outranks an ID prefix, and a name of two types is refused', async (
 });
 
 test("the advice for a stack's task that exits with 0 names Compose keys", async () => {
-  const world = await webWorld();
+  const world = await webWorld({
+    spec: { annotations: { name: 'web', labels: { [STACK_LABEL]: 'app' } } },
+    stackStamp: {},
+  });
   await world.failed('web', '', {
-    serviceAnnotations: { labels: { [STACK_LABEL]: 'app' } },
     status: { state: TaskState.COMPLETE },
   });
   await world.task('web');

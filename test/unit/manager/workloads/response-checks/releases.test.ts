@@ -320,5 +320,5 @@ test('a rollback that fails names the way back', async (t) => {
   });
   assert.equal(await ended, 'ROLLBACK_PAUSED');
   stop();
-  assert.match(failureAdvice(site.service), /swarmctl service rollback app_web/);
+  assert.match(failureAdvice(site.service).advice, /swarmctl service rollback app_web/);
 });

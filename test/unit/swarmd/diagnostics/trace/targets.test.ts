@@ -24,6 +24,7 @@ import { parseTarget } from '../../../../../swarmd/diagnostics/trace/target.ts';
 const running = { nodeId: 'a', isRunning: true, state: 'running' };
 const web: TracedService = {
   ...{ id: 's', name: 'web', networks: ['app'], tasks: [running] },
+  startAdvice: '',
   lastFailure: '',
   ports: [
     { protocol: 'tcp', published: 8080, target: 80, isOfHost: false },
@@ -60,7 +61,10 @@ test('a port is found by its published or target number', () => {
     String(found(81)),
     /does not publish port 81\/tcp; it publishes 8080\/tcp, 5300\/udp/,
   );
-  assert.match(String(found(81, 'udp')), /--publish-add 81:81\/udp web$/);
+  assert.match(
+    String(found(81, 'udp')),
+    /--publish-add 81:81\/udp web", or .* ports in the Compose file/,
+  );
 });
 
 test('host-mode ports are recognised, also when bound to specific addresses', () => {
