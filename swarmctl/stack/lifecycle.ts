@@ -1,4 +1,3 @@
-import { ERROR_GRACE_MS } from '../../common/api/health/findings.ts';
 import type { StackMember } from '../../common/api/stacks/commands.ts';
 import type { StackObject } from '../../common/api/stacks/stack.ts';
 import { CliError } from '../base/cli-error.ts';
@@ -6,6 +5,7 @@ import { poll } from '../client/poll.ts';
 import type { Context } from '../output/context.ts';
 import { Lines } from '../output/lines.ts';
 import { escapeLine } from '../output/text-output.ts';
+import { OutcomeFollower } from '../service/progress/outcome.ts';
 import { explainOldDaemon, stackPath } from './api.ts';
 import { examine, failureLines } from './failure-report.ts';
 import { type Actions, dueMembers, isSettled, isStopped } from './lifecycle-plan.ts';
@@ -41,6 +41,7 @@ export async function applyActions(
   const screen = new Lines(context, flags);
   const rows = context.isTerminal && context.out.raw.rows ? context.out.raw.rows - 2 : undefined;
   const answers = poll(() => fetchMembers(context, stack));
+  const follower = new OutcomeFollower(context.api, { stack, since: 'now' });
   const sent = new Set<string>();
   let progress = { text: '', at: 0 };
   for (;;) {
@@ -60,6 +61,7 @@ export async function applyActions(
     for (const { ID, Key } of due) {
       await context.api.post(`/services/${ID}/${actions.get(Key)}`);
       sent.add(Key);
+      follower.renewGrace();
     }
     if (due.length > 0) continue;
     const open = begun.filter((one) => !isSettled(actions.get(one.Key), one));
@@ -68,8 +70,10 @@ export async function applyActions(
     const text = begun.map(({ State, UpToDate, Unplaced }) => [State, UpToDate, Unplaced]).join();
     if (text !== progress.text) progress = { text, at: performance.now() };
     const seconds = (performance.now() - progress.at) / 1_000;
-    const isHopeless = ({ State, Unplaced }: StackMember) =>
-      State === 'failed' || (Unplaced && seconds * 1_000 > ERROR_GRACE_MS);
+    // The poll of the members reports a daemon that stays unreachable.
+    const outcomes = await follower.next().catch(() => []);
+    const isHopeless = ({ ID, State }: StackMember) =>
+      State === 'failed' || outcomes.some(({ id, isFinal }) => id === ID && isFinal);
     const isLate = seconds > (flags.waitTimeout ?? DEFAULT_TIMEOUT_SECONDS);
     if (isLate || (open.length > 0 && open.every(isHopeless)))
       throw await failure(

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { OutcomeFollower } from '../../../swarmctl/service/progress/outcome.ts';
 import { FakeEngine } from './fake-engine.ts';
+import { serviceOutcome } from './outcome-fixture.ts';
 import { run } from './run.ts';
 import { ARRIVAL, created, service, spec, task } from './service-fixture.ts';
 
@@ -112,4 +114,31 @@ test('a ready task that crashes during the verification is not reported as conve
     'verify: Waiting 5 seconds to verify that tasks are stable...',
   ]);
   assert.equal(code, 1);
+});
+
+test('a task that was meant to end has converged, also on an older daemon', async () => {
+  const TaskTemplate = { ...spec.TaskTemplate, RestartPolicy: { Condition: 'none' } };
+  const Spec = { ...spec, TaskTemplate, Mode: { Replicated: { Replicas: 1 } } };
+  engine.serve({
+    'POST /services/create': created,
+    'GET /services/svc1': { json: { ...service, Spec } },
+    'GET /tasks': { json: [{ ...task('a', 1, 'complete'), DesiredState: 'shutdown' }] },
+  });
+  const { stdout } = await run(engine, ['service', 'create', '--no-resolve-image', 'nginx']);
+  assert.match(stdout, /1 out of 1 tasks\nverify: Service svc1 converged/);
+});
+
+test('the brief runs of a crashing task do not renew its grace', async () => {
+  const failing = serviceOutcome('web', { state: 'failed', reason: 'tasks-failing', graceMs: 30 });
+  const answers = [
+    failing,
+    serviceOutcome('web', { state: 'pending', reason: 'verifying' }),
+    failing,
+  ];
+  const paths: string[] = [];
+  const get = async <T>(path: string) =>
+    ({ since: 'then', services: [answers[paths.push(path) - 1]] }) as T;
+  const follower = new OutcomeFollower({ get }, { since: 'now' });
+  for (const now of [0, 20, 30]) assert.equal((await follower.next(now))[0]?.isFinal, now === 30);
+  assert.deepEqual(paths.slice(0, 2), ['/outcome?since=now', '/outcome?since=then']);
 });
