@@ -6,15 +6,12 @@ import { type Mishap, mishapSuite } from '../mishaps/suite.ts';
 
 const TYPO = `--image ${image('busybox')}:typo`;
 const SHORT_WAIT = '--update-listen-timeout 5s';
-const ROLLBACK = /service rollback/;
 /** A rollback restores the default timeout, so a busy machine has time to start the old version. */
 const ROLL_BACK_SOON = `${SHORT_WAIT} --update-failure-action rollback`;
 
-const ROLLS_BACK = { update_config: { order: 'stop-first', failure_action: 'rollback' } };
-
 /** An update that pauses while the old tasks keep serving. */
 function pausedUpdate(title: string, given: string, flags: string, cause: RegExp): Mishap {
-  const why = { cause, advice: ROLLBACK };
+  const why = { cause, remedy: 'roll-back' };
   return { title, given, apply: (web) => web.update(flags), fails: cause, outage: 'none', why };
 }
 
@@ -28,8 +25,8 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: "a stack's release crashes, and its service rolls back",
     isOfStack: true,
-    given: (web) => web.deploy('true', ROLLS_BACK),
-    apply: (web) => web.deploy('exit 3', ROLLS_BACK),
+    given: '--update-order stop-first --update-failure-action rollback',
+    apply: (web) => web.update('--env-add "BEFORE=exit 3"'),
     fails:
       /previous version of web serves again.* web was rolled back\. Fix the cause and deploy again\. ?$/,
     outage: 'transient',
@@ -46,7 +43,7 @@ const MISHAPS: readonly Mishap[] = [
       lab.docker(lab.manager, `service update -q ${TYPO} ${name}`.split(' ')),
     fails: /paused/,
     outage: 'none',
-    why: { cause: /image is not available/, advice: ROLLBACK },
+    why: { cause: /image is not available/, remedy: 'roll-back' },
   },
   pausedUpdate(
     'an unresolved tag in a global service',
@@ -114,7 +111,7 @@ const MISHAPS: readonly Mishap[] = [
     apply: (web) => web.update('--env-add "BEFORE=exit 3"'),
     fails: /paused/,
     outage: 'lasting',
-    why: { cause: /exited with code 3/, advice: ROLLBACK },
+    why: { cause: /exited with code 3/, remedy: 'roll-back' },
   },
   {
     title: 'a typo in the target port',

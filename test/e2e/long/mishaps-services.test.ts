@@ -21,7 +21,7 @@ const MISHAPS: readonly Mishap[] = [
     given: false,
     apply: (web) => web.create('-d --reserve-memory 4096g'),
     outage: 'lasting',
-    why: { cause: /memory/, advice: /--reserve-memory/ },
+    why: { cause: /memory/, remedy: 'memory-reservation' },
   },
   {
     title: 'a first deploy publishes the wrong port, and still updates',
@@ -32,7 +32,24 @@ const MISHAPS: readonly Mishap[] = [
     },
     warns: /3000/,
     outage: 'lasting',
-    why: { cause: /3000/, advice: /--publish-add/ },
+    why: { cause: /3000/, remedy: 'republish' },
+  },
+  {
+    title: 'a first deploy starts more slowly than its health check allows',
+    given: false,
+    apply: (web) =>
+      web.create(
+        `-d -e 'BEFORE=sleep 8' --health-cmd 'wget -qO- 127.0.0.1' --health-interval 1s --health-retries 2`,
+      ),
+    outage: 'lasting',
+    why: { cause: /health/, remedy: 'health-start-period', value: '1m' },
+  },
+  {
+    title: 'a first deploy has a constraint that names no node',
+    given: false,
+    apply: (web) => web.create('-d --constraint node.hostname==gone'),
+    outage: 'lasting',
+    why: { cause: /gone/, remedy: 'replace-constraint' },
   },
   {
     title: 'a first deploy lacks its bind source',
@@ -51,14 +68,14 @@ const MISHAPS: readonly Mishap[] = [
     // A child that serves a request may exit before it is killed.
     apply: (web) => web.onContainer(WORKER, 'exec', "sh -c 'killall httpd || true'"),
     outage: 'lasting',
-    why: { cause: /80/, advice: /service update --force/ },
+    why: { cause: /80/, remedy: 'restart' },
   },
   {
     title: 'a container is paused and forgotten',
     given: ON_WORKER,
     apply: (web) => web.onContainer(WORKER, 'pause'),
     outage: 'lasting',
-    why: { cause: /paused/, advice: /service update --force/ },
+    why: { cause: /paused/, remedy: 'restart' },
   },
   {
     title: 'a container is removed by hand',
@@ -71,7 +88,7 @@ const MISHAPS: readonly Mishap[] = [
     given: `${ON_WORKER} --restart-condition none`,
     apply: (web) => web.onContainer(WORKER, 'kill'),
     outage: 'lasting',
-    why: { cause: /allows no restart/, advice: /service update --force/ },
+    why: { cause: /allows no restart/, remedy: 'restart' },
   },
   {
     title: 'a node loses the label that a constraint needs',

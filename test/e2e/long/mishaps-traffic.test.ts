@@ -3,7 +3,7 @@
 // Releases and sites whose tasks run and listen, and still fail their clients.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { image } from '../lab.ts';
+import { type CommandResult, image } from '../lab.ts';
 import type { Subject } from '../mishaps/subject.ts';
 import { assertExit, type Mishap, mishapSuite } from '../mishaps/suite.ts';
 import { NODE_MOUNTS } from '../node-mounts.ts';
@@ -21,19 +21,23 @@ const SERVER = `
 const QUICK = '--update-response-timeout 5s --update-monitor 2s --rollback-monitor 1s';
 const ROLL_BACK = '--update-failure-action rollback';
 
+function create(web: Subject, flags: string, port = 80): Promise<CommandResult> {
+  const route = `--route ${web.routedHost}:${port},tls=off`;
+  return web.createWith(`${route} ${QUICK} ${flags} ${NODE_MOUNTS.join(' ')}`, [
+    '/node',
+    '-e',
+    SERVER,
+  ]);
+}
+
 function site(flags = ''): Pick<Mishap, 'isRouted' | 'given'> {
-  const given = ({ lab, name }: Subject) => {
-    const line = `service create -q --name ${name} --route ${name}.test:80,tls=off ${QUICK} ${flags}`;
-    const command = [...NODE_MOUNTS, image('busybox'), '/node', '-e', SERVER];
-    return lab.trySwarmctl(lab.manager, ...line.trim().split(' '), ...command);
-  };
-  return { isRouted: true, given };
+  return { isRouted: true, given: (web) => create(web, flags) };
 }
 
 /** The update pauses before a client has met the new task. */
 function stopped(title: string, fault: string, cause: RegExp, flags = ''): Mishap {
   const apply = (web: Subject) => web.update(`--env-add FAULT=${fault}`);
-  const why = { cause, advice: /service rollback/ };
+  const why = { cause, remedy: 'roll-back' };
   return { title, ...site(flags), apply, fails: cause, outage: 'none', why };
 }
 
@@ -69,7 +73,7 @@ const MISHAPS: readonly Mishap[] = [
       advice: /route logs/,
       follow: async (web) => {
         assert.match((await web.swarmctl('route ls')).stdout, new RegExp(`${web.name}.*failing`));
-        assert.equal((await web.swarmctl(`why ${web.name}.test`)).code, 1);
+        assert.equal((await web.swarmctl(`why ${web.routedHost}`)).code, 1);
         return web.update('--force');
       },
     },
@@ -77,6 +81,34 @@ const MISHAPS: readonly Mishap[] = [
   stopped('a release answers 500', '500', /got 500 from the new version/, '--replicas 2'),
   stopped('a release speaks another protocol', 'h2c', /got no HTTP\/1.1 response/),
   stopped('a release redirects to itself', '302', /got an endless redirect/),
+  {
+    title: 'a release answers 500 for longer than its response timeout, and then works',
+    ...site(),
+    apply: (web) => web.update('--env-add FAULT=500 --env-add FOR=15000'),
+    fails: /got 500 from the new version/,
+    outage: 'none',
+    why: { cause: /got 500/, remedy: 'response-timeout', value: '1m' },
+  },
+  {
+    ...stopped('a release drops its home page, and is accepted', '404 --env-add ON=/', /got 404/),
+    why: { cause: /got 404/, remedy: 'accept-release' },
+  },
+  {
+    ...stopped(
+      'a release drops its home page, and gets a check path',
+      '404 --env-add ON=/',
+      /got 404/,
+    ),
+    why: { cause: /got 404/, remedy: 'change-routes', value: '/page' },
+  },
+  {
+    title: 'a first deploy routes to the wrong port',
+    isRouted: true,
+    given: false,
+    apply: (web) => create(web, '-d', 81),
+    outage: 'lasting',
+    why: { cause: /81/, remedy: 'change-routes' },
+  },
   {
     title: 'a release fails only on the page that clients request',
     ...site(),
@@ -94,7 +126,7 @@ const MISHAPS: readonly Mishap[] = [
   {
     title: 'a route gets the wrong protocol',
     ...site(),
-    apply: (web) => web.update(`--route-add ${web.name}.test:80,tls=off,protocol=h2c`),
+    apply: (web) => web.update(`--route-add ${web.routedHost}:80,tls=off,protocol=h2c`),
     fails: /rolled back.*no HTTP\/2 response/,
     outage: 'none',
   },

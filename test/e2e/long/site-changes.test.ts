@@ -57,7 +57,8 @@ describe(`SWARM_TEST_SEED=${SEED} SWARM_TEST_STEPS=${STEPS}`, {
         const stack = new SiteStack(t, lab, name);
         await check(t, stack, { title: 'the first deploy', site: FIRST_SITE, isGood: true });
         if (hasVisitors) await stack.startVisitors();
-        for (const deploy of deploys) await t.test(`${name}, ${deploy.title}`, (t) => check(t, stack, deploy));
+        for (const deploy of deploys)
+          await t.test(`${name}, ${deploy.title}`, (t) => check(t, stack, deploy));
       });
     }
   }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
 import type { TestContext } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import type { AlertObject } from '../../../common/api/health/alerts.ts';
 import type { Diagnosis } from '../../../common/api/health/findings.ts';
+import type { ApiRemedy } from '../../../common/api/health/remedies.ts';
 import { onEnd } from '../../support/cleanup.ts';
-import { shellCommands } from '../../unit/docs/shell-commands.ts';
+import { quotedCommands, shellCommands } from '../../unit/docs/shell-commands.ts';
 import { type CommandResult, converges, image, type Lab } from '../lab.ts';
 import { Prober } from './prober.ts';
 import type { ServicesPage } from './services-page.ts';
@@ -13,13 +14,12 @@ import type { ServicesPage } from './services-page.ts';
 const SERVER = 'echo ok >/index.html; eval "$BEFORE"; httpd -p "$LISTEN" -h /; exec sleep 9999';
 const QUICK = '--init --restart-delay 3s --update-monitor 2s --rollback-monitor 1s';
 
-interface Init {
+export interface Init {
   readonly t: TestContext;
   readonly lab: Lab;
   readonly page: ServicesPage;
   readonly port: number;
   readonly entryHosts: readonly string[];
-  readonly isOfStack?: boolean;
   readonly isRouted?: boolean;
 }
 
@@ -30,15 +30,17 @@ export class Subject {
   readonly page: ServicesPage;
   readonly port: number;
   readonly name: string;
+  readonly routedHost: string;
   readonly prober: Prober;
 
-  constructor({ t, lab, page, port, entryHosts, isOfStack, isRouted }: Init) {
+  constructor({ t, lab, page, port, entryHosts, isRouted }: Init, name = `web${port}`) {
     this.t = t;
     this.lab = lab;
     this.page = page;
     this.port = port;
-    this.name = isOfStack ? `s${port}_web` : `web${port}`;
-    this.prober = new Prober(lab, entryHosts, port, isRouted ? `${this.name}.test` : '');
+    this.name = name;
+    this.routedHost = `web${port}.test`;
+    this.prober = new Prober(lab, entryHosts, port, isRouted ? this.routedHost : '');
     onEnd(t, () => this.swarmctl(`service rm ${this.name}`));
     onEnd(t, () => this.prober.stop());
   }
@@ -50,27 +52,26 @@ export class Subject {
 
   create(flags = ''): Promise<CommandResult> {
     const listen = flags.includes('LISTEN=') ? '' : '-e LISTEN=80';
-    const all = `-q --name ${this.name} -p ${this.port}:80 ${QUICK} ${listen} ${flags}`;
-    return this.swarmctl(`service create ${all} ${image('busybox')} sh -c '${SERVER}'`);
+    return this.createWith(`-p ${this.port}:80 ${QUICK} ${listen} ${flags}`, ['sh', '-c', SERVER]);
+  }
+
+  /** With another server, and no default flags. */
+  createWith(flags: string, command: readonly string[]): Promise<CommandResult> {
+    const line = `service create -q --name ${this.name} ${flags} ${image('busybox')}`;
+    return this.lab.trySwarmctl(this.lab.manager, ...shellCommands(line).flat(), ...command);
   }
 
   update(flags: string): Promise<CommandResult> {
     return this.swarmctl(`service update -q ${flags} ${this.name}`);
   }
 
-  /** `before` runs in the container before the server. */
-  async deploy(before: string, deploy: object): Promise<CommandResult> {
-    const web = {
-      image: image('busybox'),
-      command: ['sh', '-c', SERVER.replaceAll('$', '$$$$')],
-      environment: { LISTEN: '80', BEFORE: before },
-      init: true,
-      ports: [`${this.port}:80`],
-      deploy,
-    };
-    const file = `/srv/${this.name}.json`;
-    await writeFile(this.lab.file(this.lab.manager, file), JSON.stringify({ services: { web } }));
-    return this.swarmctl(`stack deploy -c ${file} s${this.port}`);
+  /** Carries out a remedy, which `advice` must word too. */
+  follow({ command = [] }: ApiRemedy, advice: string): Promise<CommandResult> {
+    const printed = quotedCommands(advice).find((line) =>
+      isDeepStrictEqual(shellCommands(line), [command]),
+    );
+    assert.ok(printed, `"${command.join(' ')}" is not in: ${advice}`);
+    return this.swarmctl(printed.replace('swarmctl', ''));
   }
 
   sh(host: string, script: string): Promise<string> {
