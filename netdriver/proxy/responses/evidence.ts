@@ -36,6 +36,8 @@ export class Evidence {
   #slices: Slice[] = [];
   /** The requests that were served, least recent first, each with its last such flow. */
   readonly #working = new Map<string, Flow>();
+  /** The `familyOf` of requests that were served, least recent first. */
+  readonly #families = new Set<string>();
   /** The tasks that have served the route's own path. */
   readonly #rooted = new Set<string>();
 
@@ -51,14 +53,18 @@ export class Evidence {
     if (kind === 'refused') return;
     if (kind === 'not-found' && !this.#hasLostRoot(taskId, request)) return;
     if (kind === 'bad-request' && !this.#working.has(decode(request))) return;
+    if (kind === 'served') this.streak.succeed();
+    else
+      this.streak.fail(
+        kind !== 'bad-request' && this.#families.has(familyOf(decode(request))),
+        now,
+      );
     const slice = this.#sliceAt(now);
     // 400s have flows of their own, which `periods` may drop.
     const key = `${taskId} ${client} ${request} ${kind === 'bad-request'}`;
     const flow = slice.flows.get(key) ?? this.#open(slice, key);
     if (!flow) return;
     slice.lastAt = now;
-    if (kind === 'served') this.streak.succeed();
-    else this.streak.fail(kind !== 'bad-request' && this.#working.has(flow.request), now);
     if (kind !== 'served') {
       if (flow.failed++ === 0) flow.response = copyOf(response);
     } else if (flow.served++ === 0) this.#noteWorking(flow);
@@ -90,6 +96,10 @@ export class Evidence {
     if (served > 0 || this.#working.has(request) || this.#isRoot(request)) return true;
     // A long poll gets no response either.
     if (response === NO_RESPONSE) return false;
+    const family = familyOf(request);
+    const isSibling = (one: Flow) =>
+      one.failed > 0 && one.request !== request && familyOf(one.request) === family;
+    if (this.#families.has(family) && flows.some(isSibling)) return true;
     return (
       response === '502' || flows.some((one) => one.request === request && one.client !== client)
     );
@@ -150,7 +160,17 @@ export class Evidence {
     this.#working.set(request, flow);
     const [oldest = ''] = this.#working.keys();
     if (this.#working.size > ROUTE_LIMITS.workingPaths.max) this.#working.delete(oldest);
+    this.#families.delete(familyOf(request));
+    this.#families.add(familyOf(request));
+    const [oldestFamily = ''] = this.#families;
+    if (this.#families.size > ROUTE_LIMITS.workingPaths.max) this.#families.delete(oldestFamily);
   }
+}
+
+/** `/orders/17` and `/orders/18` are alike. Paths at the top level are not, since scanners try those. */
+function familyOf(request: string): string {
+  const end = request.lastIndexOf('/');
+  return end > request.indexOf('/') ? request.slice(0, end + 1) : request;
 }
 
 function decode(hex: string): string {

@@ -46,7 +46,8 @@ export class RouteCondition {
     if (!this.state?.taskIds.some((id) => taskIds.has(id))) this.state = undefined;
     if (!this.state?.isDown) {
       const certain = periods.filter(({ isDoubtful }) => !isDoubtful);
-      this.#isEarly = isDeploying && isOutage(this.evidence.streak, now) && rateOf(certain) > 0;
+      this.#isEarly =
+        isDeploying && isOutage(this.evidence.streak, now) && rateOf(certain.slice(-1)) > 0;
       if (this.#isEarly || exceeds(certain, DOWN, now)) this.#begin(certain, true, now);
       else if (!this.state && exceeds(periods, DEGRADED, now)) this.#begin(periods, false, now);
     }

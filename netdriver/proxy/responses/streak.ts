@@ -1,6 +1,6 @@
 /** The latest responses of a route, by which a deploy is judged before the rates of a minute follow. */
 export class Streak {
-  /** Failures in a row of requests that once worked. */
+  /** Failures in a row of requests like those that once worked. */
   regressions = 0;
   successes = 0;
   beganAt = 0;

@@ -183,17 +183,24 @@ export class TaskManager {
     if (text !== undefined) this.#note = { message: text, ...cause };
     const { message, reason, sidecar } = this.#components.controller.notice?.() ?? this.#note;
     const { container } = this.#status;
-    const { listening, sidecars } =
+    const { listening, sidecars, hasPeers } =
       (container && this.#components.controller.status()?.container) ?? {};
     const isSame =
-      listening === container?.listening && isDeepStrictEqual(sidecars, container?.sidecars);
+      listening === container?.listening &&
+      hasPeers === container?.hasPeers &&
+      isDeepStrictEqual(sidecars, container?.sidecars);
     if (message === this.#status.message && isSame) return;
     this.#status = {
       ...this.#status,
       message,
       reason,
       sidecar: sidecar || undefined,
-      container: container && { ...container, listening, ...(sidecars && { sidecars }) },
+      container: container && {
+        ...container,
+        listening,
+        ...(sidecars && { sidecars }),
+        ...(hasPeers && { hasPeers }),
+      },
     };
     this.#components.report(this.#task.id, this.#status);
   }

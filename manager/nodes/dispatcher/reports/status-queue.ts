@@ -1,3 +1,4 @@
+import { RELEASES_FEATURE_LEVEL } from '../../../../common/api/workloads/releases.ts';
 import type { Timer } from '../../../../common/async/clock.ts';
 import type { Deferred } from '../../../../common/async/deferred.ts';
 import { isSameReport } from '../../../../common/workloads/tasks/status.ts';
@@ -85,6 +86,8 @@ export class StatusQueue {
           if (!storesListening)
             container = { ...container, listening: undefined, ephemeralVolume: undefined };
         }
+        if (container?.hasPeers && !supportsLevel(tx, RELEASES_FEATURE_LEVEL))
+          container = { ...container, hasPeers: undefined };
         const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });
       })

@@ -7,7 +7,12 @@ import { type Logged, outcomeOf } from './outcomes.ts';
 type Traffic = (second: number, dice: () => number) => readonly Logged[];
 
 /** Each change of what the node would report, as `STATE@SECOND`. */
-function changes(seconds: number, traffic: Traffic, taskAt = (_: number) => 't1', isDeploying = (_: number) => false): string[] {
+function changes(
+  seconds: number,
+  traffic: Traffic,
+  taskAt = (_: number) => 't1',
+  isDeploying = (_: number) => false,
+): string[] {
   const condition = new RouteCondition('/');
   const random = seededRandom(1);
   const found: string[] = [];
@@ -15,7 +20,8 @@ function changes(seconds: number, traffic: Traffic, taskAt = (_: number) => 't1'
   for (let second = 1; second <= seconds; second++) {
     for (const logged of traffic(second, () => random.float()))
       condition.evidence.add(outcomeOf(logged), taskAt(second), second * 1_000);
-    if (second % 2 === 0) condition.evaluate(new Set([taskAt(second)]), second * 1_000, isDeploying(second));
+    if (second % 2 === 0)
+      condition.evaluate(new Set([taskAt(second)]), second * 1_000, isDeploying(second));
     const { state } = condition;
     if (JSON.stringify(state) !== last)
       found.push(`${state ? (state.isDown ? 'down' : 'degraded') : 'ok'}@${second}`);
@@ -131,10 +137,38 @@ for (const [title, traffic] of Object.entries(HARMLESS_400))
   test(`${title} raise nothing`, () => assert.deepEqual(acrossRelease(visitors, traffic), []));
 
 test('during a deploy, an outage and its end show at once', () => {
-const from = (start: number, traffic: Traffic) => changes(200, traffic, undefined, (second) => second > start);
-assert.deepEqual(from(0, between(10, 20)), ['down@16', 'ok@22']);
-assert.deepEqual(from(55, between(0, 60)), ['down@22', 'ok@64']);
-assert.deepEqual(from(55, (second) => (second <= 60 ? [{ status: 500 }] : [])), ['down@22', 'ok@70']);
-for (const [name, traffic] of Object.entries(HARMLESS))
-if (!name.includes('outage')) assert.deepEqual(from(0, traffic), [], name);
+  const from = (start: number, traffic: Traffic) =>
+    changes(200, traffic, undefined, (second) => second > start);
+  assert.deepEqual(from(0, between(10, 20)), ['down@16', 'ok@22']);
+  assert.deepEqual(from(55, between(0, 60)), ['down@22', 'ok@64']);
+  assert.deepEqual(
+    from(55, (second) => (second <= 60 ? [{ status: 500 }] : [])),
+    ['down@22', 'ok@70'],
+  );
+  for (const [name, traffic] of Object.entries(HARMLESS))
+    if (!name.includes('outage')) assert.deepEqual(from(0, traffic), [], name);
+});
+
+test('an outage shows although each request has its own path, and one broken record does not', () => {
+  const traffic =
+    (id: (second: number) => number): Traffic =>
+    (second) => [{ status: second > 10 ? 500 : 200, path: `/orders/${id(second)}` }];
+  assert.deepEqual(
+    changes(
+      60,
+      traffic((second) => second),
+      undefined,
+      () => true,
+    ),
+    ['down@16'],
+  );
+  assert.deepEqual(
+    changes(
+      60,
+      traffic((second) => Math.min(second, 11)),
+      undefined,
+      () => true,
+    ),
+    [],
+  );
 });
