@@ -64,6 +64,7 @@ export {
   authorizePromotion,
   inspectHomes,
 } from './data/operations/sources/promotion/operations.ts';
+export { mountersOf } from './data/operations/sources/restore/placement.ts';
 export { planRestore, validateRestore } from './data/operations/sources/restore/plan.ts';
 export { type Listing, planStackRestore } from './data/operations/sources/restore/stack-plan.ts';
 export { stackTargets } from './data/operations/sources/restore/stack-scope.ts';

@@ -3,6 +3,7 @@ import type { Steps } from '../../common/async/time-slices.ts';
 import { failedPrecondition, SwarmError } from '../../common/base/errors.ts';
 import { CLUSTER_LIMITS } from '../../common/limits/cluster.ts';
 import { containersIn } from '../../common/workloads/tasks/containers.ts';
+import type { Service } from '../../proto/gen/swarm/objects.ts';
 import { NetworkSpec } from '../../proto/gen/swarm/specs.ts';
 import {
   StackEntry_Action as Action,
@@ -19,8 +20,9 @@ import {
 } from '../../proto/gen/swarm/stacks.ts';
 import { routeSecretsOf } from '../model/routes/hosts.ts';
 import { nameOf } from '../model/specs/specs.ts';
-import { contentOf, serviceOf } from '../model/specs/stack-content.ts';
+import { contentOf, findStack, serviceOf } from '../model/specs/stack-content.ts';
 import { sizeOf } from '../store/encoding/sizes.ts';
+import { stackOf } from '../store/index-keys.ts';
 import type { ReadTx } from '../store/types.ts';
 import { fileKey } from './files.ts';
 
@@ -158,4 +160,13 @@ export function filesOf({ spec, preStart }: StackService): string[] {
 
 export function isSuccessful({ state }: StackRevision): boolean {
   return state === RevisionState.DEPLOYED;
+}
+
+/** A deploy has succeeded after a release of the service failed at `failedAt`, so the file asks for what runs. */
+export function isDeployedSince(tx: ReadTx, service: Service, failedAt: Date | undefined): boolean {
+  const stack = findStack(tx, stackOf('service', service) ?? '');
+  const revision = stack?.revisions.findLast(
+    (one) => isSuccessful(one) && !one.rollbackOf && !one.isOnDemand,
+  );
+  return (revision?.createdAt?.getTime() ?? 0) > (failedAt?.getTime() ?? Infinity);
 }

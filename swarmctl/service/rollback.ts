@@ -10,6 +10,7 @@ import { type Context, describeError, print } from '../output/context.ts';
 import { escapeLine } from '../output/text-output.ts';
 import { waitUntilConverged } from './progress/progress.ts';
 import { waitForServiceRoutes } from './routes.ts';
+import { stacksOf, watchSite } from './site.ts';
 import type { CommonFlags } from './spec/flags.ts';
 import { submitUpdate } from './submit-update.ts';
 import { requireSupport } from './support.ts';
@@ -30,6 +31,10 @@ export async function rollback(
     ...(flags.restoreAccess && { restoreAccess: '1' }),
   };
   const warned = flags.dryRun ? [] : await preview(context, service, query, flags);
+  const confirmSite = await watchSite(
+    context,
+    stacksOf(flags.dryRun || flags.detach ? [] : [service]),
+  );
   await submitUpdate(context, service, { query, body: service.Spec }, { ...flags, warned }).catch(
     (error: unknown) => {
       const lacksTarget = !flags.release && !service.PreviousSpec;
@@ -43,6 +48,11 @@ export async function rollback(
   await waitUntilConverged(context, service.ID, flags);
   const { Spec } = await context.api.get<ServiceObject>(`/services/${service.ID}`);
   await waitForServiceRoutes(context, service.ID, { spec: Spec, replaced: service.Spec }, flags);
+  await confirmSite({
+    done: `service ${Spec.Name} is rolled back`,
+    isRepair: true,
+    quiet: flags.quiet,
+  });
 }
 
 /** Prints to stderr, since scripts read the service's name from stdout. Resolves with the warnings. */

@@ -25,6 +25,7 @@ import {
 } from './file-versions.ts';
 import { waitUntilConverged } from './progress/progress.ts';
 import { waitForServiceRoutes } from './routes.ts';
+import { stacksOf, watchSite } from './site.ts';
 import { printWarnings, type Warned } from './warnings.ts';
 
 export interface RotateFlags {
@@ -57,6 +58,7 @@ export async function rotate(
       `WARNING: job ${Spec.Name} keeps its version, since an update would run it again. To do so, ${remedy}.\n`,
     );
   }
+  const confirmSite = await watchSite(context, stacksOf(flags.detach ? [] : outdated));
   const updated: ServiceObject[] = [];
   await forEachService(
     context,
@@ -76,7 +78,9 @@ export async function rotate(
       waitForRollout(context, service, rotation, flags),
     );
   }
-  if (context.exit.code === 0) await removeUnused(context, rotation);
+  if (context.exit.code !== 0) return;
+  await confirmSite({ done: `the ${kind} is rotated`, quiet: flags.quiet });
+  await removeUnused(context, rotation);
 }
 
 async function storeVersion(

@@ -1,7 +1,9 @@
 // Asks the managers whether the site still works after a change that makes no revision.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import type { ServiceObject } from '../../common/api/docker/objects.ts';
 import type { Site, SiteRoute } from '../../common/api/health/site.ts';
+import { STACK_LABEL } from '../../common/api/stacks/stack.ts';
 import { escapeLine } from '../../common/base/escape.ts';
 import { CliError } from '../base/cli-error.ts';
 import { ApiError } from '../client/client.ts';
@@ -12,10 +14,10 @@ import { Lines } from '../output/lines.ts';
 /** A hanging site must not delay its repair. */
 const BEFORE_TIMEOUT_MS = 1_000;
 
-/** A service stands for its stack. */
+/** A volume stands for the services that mount it, and their stacks. */
 export interface SiteScope {
-  readonly stack?: string;
-  readonly service?: readonly string[];
+  readonly stack?: string | readonly string[];
+  readonly volume?: readonly string[];
 }
 
 export interface SiteChange {
@@ -37,7 +39,12 @@ export async function watchSite(context: Context, scope: SiteScope): Promise<Con
     warnOfSite(context, await requireSite(context, scope, change, await before));
 }
 
-export function warnOfSite({ err }: Context, site: Site | undefined): void {
+/** For an update. A service outside a stack has only its own routes, which its response check covers. */
+export function stacksOf(services: readonly ServiceObject[]): SiteScope {
+  return { stack: [...new Set(services.flatMap(({ Spec }) => Spec.Labels?.[STACK_LABEL] ?? []))] };
+}
+
+function warnOfSite({ err }: Context, site: Site | undefined): void {
   for (const { Problem } of site?.Routes ?? [])
     if (Problem) err.write(`WARNING: ${Problem.map(escapeLine).join('\n')}\n`);
 }
@@ -77,7 +84,7 @@ async function fetchSite(
   scope: SiteScope,
   options?: { readonly recovered: readonly string[]; readonly wait: boolean },
 ): Promise<Site | undefined> {
-  if (!scope.stack && !scope.service?.length) return undefined;
+  if (!scope.stack?.length && !scope.volume?.length) return undefined;
   try {
     return await api.get<Site>('/site', { ...scope, ...options });
   } catch (error) {

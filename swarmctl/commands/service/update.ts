@@ -31,6 +31,7 @@ import {
   waitForRestoredRoutes,
   waitForServiceRoutes,
 } from '../../service/routes.ts';
+import { stacksOf, watchSite } from '../../service/site.ts';
 import {
   type FileFlag,
   type NetworkFlag,
@@ -220,6 +221,13 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
     body: await pinImage(context, changed, resolve, service.Spec),
     headers: await authHeaders(context, changed, flags),
   };
+  const isChecked = !(
+    flags.dryRun ||
+    flags.detach ||
+    flags.skipResponseCheck ||
+    flags.replicas === 0
+  );
+  const confirmSite = await watchSite(context, stacksOf(isChecked ? [service] : []));
   await submitUpdate(context, service, request, flags);
   if (flags.dryRun) return;
   print(context, name);
@@ -230,6 +238,7 @@ async function update(context: Context, name: string, given: UpdateFlags): Promi
     throw error;
   });
   await waitForServiceRoutes(context, service.ID, { spec: changed, replaced: service.Spec }, flags);
+  await confirmSite({ done: `service ${service.Spec.Name} is updated`, quiet: flags.quiet });
 }
 
 const PLAIN_PORT = { HostAddresses: [], PreferLocal: false, ProxyProtocol: 0, Allow: [] };

@@ -5,6 +5,7 @@ import { CliError } from '../../base/cli-error.ts';
 import { refuseFlag } from '../../options/docker-flags.ts';
 import { type Context, print } from '../../output/context.ts';
 import { waitForRoutes } from '../../service/route-wait.ts';
+import { watchSite } from '../../service/site.ts';
 import { parseTimeout } from '../../stack/deploy/apply.ts';
 import { applyActions, fetchMembers, serviceKey, type WaitFlags } from '../../stack/lifecycle.ts';
 import { planActions } from '../../stack/lifecycle-plan.ts';
@@ -76,6 +77,7 @@ async function act(
     for (const [key, planned] of actions) print(context, `Would ${planned} ${key}`);
     return;
   }
+  const confirmSite = await watchSite(context, action === 'stop' ? {} : { stack: stack.Name });
   const members = await applyActions(context, stack.Name, actions, flags);
   if (action === 'stop') return;
   const running = new Set(members.filter(({ Desired }) => Desired > 0).map(({ ID }) => ID));
@@ -86,4 +88,5 @@ async function act(
     isRequired: ({ ServiceID }) => running.has(ServiceID),
     isScaledToZero: ({ ServiceID }) => !running.has(ServiceID),
   });
+  await confirmSite({ done: 'the services run', isRepair: true, quiet: flags.quiet });
 }

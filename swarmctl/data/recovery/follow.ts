@@ -78,7 +78,7 @@ async function readProgress({ api }: Context): Promise<Progress> {
   ];
   if (steps.some(({ State }) => State !== 'done')) return { steps, unrestored };
   // Running tasks do not prove that their routes serve.
-  const { findings } = await api.get<Diagnosis>('/findings');
+  const { findings } = await api.get<Diagnosis>('/findings', { probe: 1 });
   for (const { object, serving, summary } of findings) {
     if (serving === false)
       steps.push({ Name: `service ${object.name}`, State: 'waiting', Message: summary });

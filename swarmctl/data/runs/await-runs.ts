@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type BackupRunObject, hasRunEnded } from '../../../common/api/data/backups.ts';
 import { runTitle } from '../../../common/data/backups/text.ts';
 import { type Context, print } from '../../output/context.ts';
+import { watchSite } from '../../service/site.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import {
   type ResumeOptions,
@@ -60,11 +61,18 @@ export async function awaitRuns(
       warn(run);
     },
   };
+  // The tasks serve until the backup is downloaded.
+  const confirmSite = await watchSite(context, {
+    volume: runs.flatMap(({ Type, Volumes }) =>
+      Type === 'restore' ? Volumes.map(({ Name }) => Name) : [],
+    ),
+  });
   const ended = await follow(context, kind, [first, ...others], flags);
   for (const line of batchFailure(ended)) context.err.write(`${line}\n`);
   const restores = ended.filter(({ Type, Phase }) => Type === 'restore' && Phase === 'completed');
-  if (restores.length > 0)
-    await waitUntilResumed(context, resumptionOf(restores), { quiet, timeout });
+  if (restores.length === 0) return;
+  await waitUntilResumed(context, resumptionOf(restores), { quiet, timeout });
+  await confirmSite({ done: 'the data is restored', isRepair: true, quiet });
 }
 
 /** `restores` are in the order that they ended. */

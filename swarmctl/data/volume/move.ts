@@ -7,6 +7,7 @@ import { type Context, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
 import { moveStatus } from '../../output/move-progress.ts';
+import { watchSite } from '../../service/site.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { slotsNamed, waitSilently } from '../follow/slots.ts';
 
@@ -57,6 +58,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
       `Volume ${reference.split('/').at(-1)} is already on ${flags.to ?? 'that node'}.`,
     );
   if (flags.detach) return print(context, begun.ID);
+  const confirmSite = await watchSite(context, { volume: begun.Volumes });
   const { Volumes, From, To } = begun;
   const names = Volumes.join(', ');
   say(`Moving ${names} from ${From.Name} to ${To.Name}. The move continues if you press Ctrl-C.`);
@@ -71,6 +73,7 @@ async function move(context: Context, reference: string, flags: MoveFlags): Prom
     `${From.Name} keeps the old copy. To remove it: swarmctl volume rm ${Volumes.map((name) => `${From.Name}/${name}`).join(' ')}`,
   );
   await waitSilently(context, { slots: slotsNamed(Slots), outcome: 'moved' }, flags.quiet);
+  await confirmSite({ done: 'the data is moved', quiet: flags.quiet });
 }
 
 /** Undefined if the volume is on the target already. */

@@ -5,6 +5,7 @@ import { formatDuration } from '../../../common/formats/duration.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { askYesNo } from '../../options/prompt.ts';
 import { type Context, print } from '../../output/context.ts';
+import { watchSite } from '../../service/site.ts';
 import { follow, type OperationKind } from '../follow/operations.ts';
 import { slotsNamed, waitUntilResumed } from '../follow/slots.ts';
 
@@ -47,6 +48,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     });
   }
   if (flags.detach) return;
+  const confirmSite = await watchSite(context, { volume: plan.Volumes });
   const [ended] = await follow(context, promotionAt(path), [begun]);
   const { Phase, Error: reason, Volumes, Slots, From, To, Kept } = ended;
   if (Phase === 'failed') throw new CliError(`the promotion failed: ${reason}`);
@@ -64,6 +66,7 @@ async function promote(context: Context, path: string, flags: PromoteFlags): Pro
     );
   const resumption = { slots: slotsNamed(Slots), outcome: 'in place' };
   await waitUntilResumed(context, resumption, { isBrief: true });
+  await confirmSite({ done: 'the data is in place', isRepair: true });
 }
 
 function printPlan(context: Context, plan: VolumePromotion): void {

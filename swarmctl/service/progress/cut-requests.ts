@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TaskObject } from '../../../common/api/docker/objects.ts';
+import type { Finding } from '../../../common/api/health/findings.ts';
 import { plural } from '../../../common/base/text.ts';
 import { filtersQuery } from '../../client/client.ts';
 import type { Context } from '../../output/context.ts';
@@ -17,7 +18,8 @@ export async function warnOfCutRequests(
   context: Context,
   filter: string,
   { quiet }: { readonly quiet?: boolean },
-): Promise<void> {
+): Promise<Finding[]> {
+  const shown: Finding[] = [];
   const warn = (text: string) => context.err.write(`WARNING: ${escapeLine(text)}\n`);
   const query = filtersQuery([filter, 'desired-state=shutdown']);
   const list = () => context.api.get<TaskObject[]>('/tasks', query).catch(() => []);
@@ -34,13 +36,15 @@ export async function warnOfCutRequests(
   for (const object of new Set(cut.flatMap(({ ServiceID }) => ServiceID ?? []))) {
     const [outcome] = await currentOutcomes(context.api, { services: [object] }).catch(() => []);
     const found = outcome?.cutRequests;
-    if (found)
-      warn([`${found.object.name}: ${found.summary}.`, ...found.details, found.advice].join(' '));
+    if (!found) continue;
+    shown.push(found);
+    warn([`${found.object.name}: ${found.summary}.`, ...found.details, found.advice].join(' '));
   }
   if (busy() > 0)
     warn(
       `${plural(busy(), 'old task')} may still have requests in flight. If the stop grace period cuts them, "swarmctl why" will say so.`,
     );
+  return shown;
 }
 
 function isFinishingRequests({ Status }: TaskObject): boolean {

@@ -1,5 +1,6 @@
 // Words the outcome of a service as warnings and errors.
 
+import type { Finding } from '../../../common/api/health/findings.ts';
 import type { ServiceOutcome } from '../../../common/api/health/outcome.ts';
 import { CliError } from '../../base/cli-error.ts';
 import type { Context } from '../../output/context.ts';
@@ -7,10 +8,14 @@ import { escapeLine } from '../../output/text-output.ts';
 import { currentOutcomes, describeCause } from './outcome.ts';
 
 /** Reports the running tasks that do not answer, and throws if the service does not serve. */
-export async function checkServing(context: Context, serviceId: string): Promise<void> {
+export async function checkServing(
+  context: Context,
+  serviceId: string,
+): Promise<readonly Finding[]> {
   const [outcome] = await currentOutcomes(context.api, { services: [serviceId], release: true });
   if (outcome?.reason === 'not-serving') throw outcomeError(outcome);
   if (outcome) printServingWarnings(context, outcome);
+  return outcome?.warnings ?? [];
 }
 
 export function printServingWarnings({ err }: Context, { warnings }: ServiceOutcome): void {

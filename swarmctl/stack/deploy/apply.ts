@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Command, InvalidArgumentError } from 'commander';
+import type { Finding } from '../../../common/api/health/findings.ts';
 import type {
   StackApplyOptions,
   StackObject,
@@ -123,7 +124,8 @@ export async function followRevision(
     return say(`Revision ${revision} of stack ${name} continues after the promotion.`);
   }
   const faulty = stack?.Services.flatMap(({ ID, Warning }) => (Warning && ID) || []) ?? [];
-  for (const id of faulty) await checkServing(context, id);
+  const shown: Finding[] = [];
+  for (const id of faulty) shown.push(...(await checkServing(context, id)));
   if (stack?.State === 'rolled-back') await confirm(`stack ${name} is rolled back`);
   await waitForRoutes(context, {
     answers: stack?.Answers ?? [],
@@ -134,11 +136,12 @@ export async function followRevision(
     isScaledToZero: ({ ServiceID }) =>
       stack?.Services.find(({ ID }) => ID === ServiceID)?.Desired === 0,
   });
-  await warnOfCutRequests(context, stackFilter(name), flags);
+  shown.push(...(await warnOfCutRequests(context, stackFilter(name), flags)));
   const stopped =
     stack?.Services.filter(({ State }) => State === 'stopped').map(({ Key }) => Key) ?? [];
   if (stopped.length > 0) say(escapeLine(`Stopped services: ${stopped.join(', ')}`));
-  const outcome = stack && !flags.isOnDemand ? await reportVerdict(context, stack) : 'deployed';
+  const outcome =
+    stack && !flags.isOnDemand ? await reportVerdict(context, stack, shown) : 'deployed';
   say(`Stack ${name} is ${outcome} at revision ${revision}.`);
 }
 

@@ -24,12 +24,13 @@ import {
 import { operation } from '../../../model/specs/remedy-subject.ts';
 import { reasonOf } from '../../../model/tasks/reason.ts';
 import { byAge, endedByItself } from '../../../model/tasks/tasks.ts';
+import { isDeployedSince } from '../../../stacks/revisions.ts';
 import { responseAdvice } from '../../../workloads/services/release-advice.ts';
 import type { Condition } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { evidenceOf, serviceRef, timestamp } from '../describe.ts';
 
-/** Reverting the change in a stack file causes no further release, so a failure must also age. */
+/** No further release may follow a failure, so it must also age. */
 const RECENT_FAILURE_MS = 24 * 3_600_000;
 
 /** The latest release, if it failed as a canary. This outlasts the update status, which a stack's rollback clears. */
@@ -71,7 +72,10 @@ function failedFinding({ tx, now }: Context, service: Service, canary: CanarySta
     quoted && reasonOf(quoted) === TaskReason.BAD_RESPONSES && advise` ${responseAdvice(service)}`;
   return {
     kind: 'canary-failed',
-    severity: hasEndedRecently(canary, now) ? 'warning' : 'info',
+    severity:
+      hasEndedRecently(canary, now) && !isDeployedSince(tx, service, canary.endedAt)
+        ? 'warning'
+        : 'info',
     object: serviceRef(service),
     since: timestamp(canary.endedAt?.getTime()),
     summary: `the canary failed at ${stepShare(canary)}%: ${failureReason(canary)}`,

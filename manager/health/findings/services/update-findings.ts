@@ -16,6 +16,7 @@ import { operation } from '../../../model/specs/remedy-subject.ts';
 import { culpritOf } from '../../../model/tasks/reason.ts';
 import { endedByItself } from '../../../model/tasks/tasks.ts';
 import { ROLLED_BACK_ALERT_MS } from '../../../model/thresholds.ts';
+import { isDeployedSince } from '../../../stacks/revisions.ts';
 import { stackOf } from '../../../store/index-keys.ts';
 import { failureAdvice, responseAdvice } from '../../../workloads/services/release-advice.ts';
 import type { Condition } from '../condition.ts';
@@ -52,7 +53,8 @@ export function updateFinding(
   if (isRollback) {
     const summary = `the last update ${state === RolloutState.DONE ? 'was' : 'is being'} rolled back`;
     const finding = { ...base, kind: 'update-rolled-back', summary } as const;
-    if (!failure) return { ...finding, severity: 'info' };
+    if (!failure || isDeployedSince(context.tx, service, rollout.startedAt))
+      return { ...finding, severity: 'info' };
     const advice = advise`The service has its previous spec. ${failureAdvice(service)}`;
     return {
       ...finding,

@@ -1,6 +1,6 @@
 import type { Site } from '../../../../common/api/health/site.ts';
 import { invalid } from '../../../../common/base/errors.ts';
-import { checkSite } from '../../../../manager/index.ts';
+import { checkSite, mountersOf } from '../../../../manager/index.ts';
 import type { RouteGroup } from '../../components.ts';
 import { controlFor } from '../../control.ts';
 import { requireManager } from '../../guards.ts';
@@ -15,11 +15,15 @@ export const siteCheckRoutes: RouteGroup = (app, { node, clock }) => {
     const manager = requireManager(node);
     const query = new Query(request);
     const [stacks, refs] = [query.strings('stack'), query.strings('service')];
-    if (stacks.length + refs.length === 0) throw invalid('name a stack or a service');
+    const volumes = query.strings('volume');
+    if (stacks.length + refs.length + volumes.length === 0)
+      throw invalid('name a stack, a service or a volume');
     const services = await manager.read((tx) => {
       const missing = stacks.find((stack) => tx.find('service', { stack }).length === 0);
       if (missing !== undefined) throw notFound(`stack ${missing} not found`);
-      return refs.map((ref) => lookUp(tx, 'service', ref));
+      const mounters = volumes.length > 0 ? mountersOf(tx, volumes) : [];
+      const all = new Set([...refs, ...mounters.map(({ task }) => task.serviceId)]);
+      return Array.from(all, (ref) => lookUp(tx, 'service', ref));
     });
     return checkSite(
       {
