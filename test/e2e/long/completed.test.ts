@@ -68,6 +68,7 @@ describe('services that have completed', { skip: noLab }, () => {
   test('they stay completed when their node is drained and removed', { timeout }, async () => {
     await swarmctl(`node drain ${A}`);
     await assertRanOnce(B);
+    assert.match(await swarmctl('service update --force everywhere'), /2 out of 2 tasks/);
     await swarmctl(`node rm --force ${A}`);
     await assertRanOnce(B);
     for (const name of ['none', 'on-failure', 'once', 'everywhere'])
