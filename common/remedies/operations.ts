@@ -16,7 +16,10 @@ export function renderOperation({ action, service }: ServiceRemedy): Rendered {
       return file ? deployAgain(file.stack) : { text: 'update the service again' };
     case 'restart':
       if (file?.step !== undefined) return deployAgain(file.stack);
-      return { ...lifecycle(update('--force')), cost: 'replaces-tasks' };
+      return {
+        ...(file?.isDocker ? update('--force') : lifecycle(update('--force'))),
+        cost: 'replaces-tasks',
+      };
     case 'start':
       return lifecycle(run('service', 'scale', `${name}=1`));
     case 'stop':

@@ -118,8 +118,11 @@ function valueChange(service: Subject, setting: Scalar, given: string | number):
   const [key, flags] = [settingName(service, setting), [SETTINGS[setting].flag, `${given}`]];
   if (given === 'none' && (setting === 'canary' || setting === 'autoscale'))
     return { setting, flags, text: `remove ${key}`, edit: { value: null } };
-  const value = given === 'none' && setting === 'restart' && !service.file?.isDocker ? 'no' : given;
-  return { setting, flags, text: `set ${key}: ${JSON.stringify(value)}`, edit: { value } };
+  const isShortRestart = setting === 'restart' && !service.file?.isDocker;
+  const value = isShortRestart && given === 'none' ? 'no' : given;
+  // The loader refuses other rival keys, but this one wins silently.
+  const rival = isShortRestart ? ', without deploy.restart_policy,' : '';
+  return { setting, flags, text: `set ${key}: ${JSON.stringify(value)}${rival}`, edit: { value } };
 }
 
 function changedRoute(route: Route, to: RouteChange): Route {

@@ -197,7 +197,8 @@ export class ScenarioRun {
   #requireRunsEnded(): Promise<void> {
     return this.#until(async () => {
       const runs = (await this.#components.driver.unfinishedRuns?.())?.join('; ') ?? '';
-      if (runs.includes('node rm')) await this.#perform({ kind: 'remove-old-nodes' });
+      if (runs.includes('is removed from the swarm'))
+        await this.#perform({ kind: 'remove-old-nodes' });
       return runs;
     });
   }

@@ -159,6 +159,7 @@ export class BackupSource implements Source {
 
 export function lostNodeError(tx: ReadTx, { nodeId, phase }: BackupRun): SwarmError | undefined {
   if (!nodeId || !isDown(tx.get('node', nodeId))) return undefined;
-  const hint = 'Start the node. The restore continues on another only once it has left the swarm.';
+  const hint =
+    'Start the node. The restore continues on another only if this one is removed from the swarm.';
   return nodeDown(tx, nodeId, phase === Phase.INSTALLING ? hint : undefined);
 }
