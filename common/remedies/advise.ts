@@ -56,6 +56,16 @@ export function sentences(...parts: readonly Part[]): Advice {
   return joined(whole, ' ');
 }
 
+/** For a stack whose rollout has not ended. */
+export function forced({ advice, remedies }: Advice): Advice {
+  return {
+    advice: `${advice} Until the current rollout ends, a deploy needs --force.`,
+    remedies: remedies?.map(({ deploy, ...remedy }) =>
+      deploy ? { ...remedy, deploy: { ...deploy, flags: [...deploy.flags, '--force'] } } : remedy,
+    ),
+  };
+}
+
 function joined(parts: readonly Part[], separator: string): Advice {
   const [first = NO_ADVICE, ...rest] = parts
     .map((part) => advise`${part}`)

@@ -294,7 +294,7 @@ function refuseConflict(
 function busy(stack: Stack): SwarmError {
   return conflict(
     `stack ${nameOf(stack.spec)} is busy: revision ${revisionOf(stack)} is ${stackState(stack).replace('-', ' ')}`,
-    'Wait until it has ended, or supersede it with a rollback or a forced deploy.',
+    'Wait until it has ended, or supersede it with a rollback or with "swarmctl stack deploy --force".',
   );
 }
 

@@ -133,7 +133,9 @@ function routeLine(route: ApiRoute, wait: RouteWait): string {
   const target = route.Port > 0 ? `${route.ServiceName}:${route.Port}` : 'redirect';
   const state = route.State !== 'serving' && isIdle(route, wait) ? 'no replicas' : route.State;
   const answer = wait.answers?.find(({ Name }) => Name === route.Name)?.Answer;
-  const note = state === 'serving' ? answer && `answers ${answer}` : state;
+  const isAsleep = wait.answers && route.Port > 0 && route.ReadyTasks === 0;
+  const checked = isAsleep ? 'sleeping, so not checked' : answer && `answers ${answer}`;
+  const note = state === 'serving' ? checked : state;
   return escapeLine(`  ${route.URL} -> ${target}${note ? ` (${note})` : ''}`);
 }
 

@@ -32,7 +32,7 @@ import type { Target } from './resolve-target.ts';
 import { describeReleases } from './services/describe-releases.ts';
 import { ownerFindings } from './services/owner-findings.ts';
 import { diagnoseService, needsNodes } from './services/service-findings.ts';
-import { diagnoseStack } from './services/stack-findings.ts';
+import { diagnoseStack, withForcedDeploys } from './services/stack-findings.ts';
 import { leftDataProblems } from './tasks/left-data.ts';
 import { servingProblems } from './tasks/serving-problems.ts';
 import { slotProblem, slotsOf } from './tasks/slot-problems.ts';
@@ -71,7 +71,9 @@ export async function diagnose(
     ...result,
     verdict: verdictOf(result.object, all, result.serving),
     ...(parts && { parts: parts.map(judge).filter(({ verdict }) => verdict !== 'healthy') }),
-    findings: findings.map(toFinding),
+    findings: await pass.step(({ tx }) =>
+      findings.map((one) => withForcedDeploys(tx, toFinding(one))),
+    ),
     omitted: all.length - findings.length,
   };
 }

@@ -13,7 +13,7 @@ import {
 } from '../../model/releases/facts.ts';
 import { recordOf } from '../../model/releases/record.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
-import { changeRoutes, operation } from '../../model/specs/remedy-subject.ts';
+import { changeRoutes, operation, raise } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
 
@@ -52,5 +52,6 @@ export function responseAdvice(service: Service): Advice {
   return sentences(
     advise`If that answer is intended, ${skip}.`,
     route && advise`To check another path, ${changeRoutes(service, [route], { check: 'PATH' })}.`,
+    advise`If it needs longer to start, ${raise(service, 'response-timeout')}.`,
   );
 }

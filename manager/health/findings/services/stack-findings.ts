@@ -1,7 +1,10 @@
-import type { ObjectRef } from '../../../../common/api/health/findings.ts';
+import type { Finding, ObjectRef } from '../../../../common/api/health/findings.ts';
 import { plural } from '../../../../common/base/text.ts';
+import { forced } from '../../../../common/remedies/advise.ts';
 import { type Stack, Stack_State as State } from '../../../../proto/gen/swarm/stacks.ts';
 import { nameOf } from '../../../model/specs/specs.ts';
+import { findStack, isUnderWay } from '../../../model/specs/stack-content.ts';
+import type { ReadTx } from '../../../store/types.ts';
 import type { Condition, Examination } from '../condition.ts';
 import type { Context } from '../context.ts';
 import { timestamp } from '../describe.ts';
@@ -51,4 +54,10 @@ export function deployFinding(stack: Stack): Condition | undefined {
     advice: `Fix the cause and deploy again. "swarmctl stack history ${object.name}" lists the revisions.`,
     isMuted: isRollback && failures.every(({ message }) => CANARY_FAILURE.test(message)),
   };
+}
+
+/** A stack refuses a second deploy, and the first may be stuck on this very finding. */
+export function withForcedDeploys(tx: ReadTx, finding: Finding): Finding {
+  const name = finding.remedies?.find(({ deploy }) => deploy)?.deploy?.stack;
+  return name && isUnderWay(findStack(tx, name)) ? { ...finding, ...forced(finding) } : finding;
 }
