@@ -126,12 +126,7 @@ const MISHAPS: readonly Mishap[] = [
     apply: (web) =>
       web.update('-d --update-order stop-first --constraint-add node.hostname==wroker-1'),
     outage: 'none',
-    why: {
-      cause: /wroker-1/,
-      advice: /constraint/,
-      follow: (web) =>
-        web.update('--update-order start-first --constraint-rm node.hostname==wroker-1'),
-    },
+    why: { cause: /wroker-1/, remedy: 'replace-constraint' },
   },
 ];
 

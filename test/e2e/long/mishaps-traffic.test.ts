@@ -90,16 +90,16 @@ const MISHAPS: readonly Mishap[] = [
     why: { cause: /got 500/, remedy: 'response-timeout', value: '1m' },
   },
   {
-    ...stopped('a release drops its home page, and is accepted', '404 --env-add ON=/', /got 404/),
-    why: { cause: /got 404/, remedy: 'accept-release' },
+    ...stopped('a release fails only at /, and is accepted', '500 --env-add ON=/', /got 500/),
+    why: { cause: /got 500/, remedy: 'accept-release' },
   },
   {
     ...stopped(
-      'a release drops its home page, and gets a check path',
-      '404 --env-add ON=/',
-      /got 404/,
+      'a release fails only at /, and gets a check path',
+      '500 --env-add ON=/',
+      /got 500/,
     ),
-    why: { cause: /got 404/, remedy: 'change-routes', value: '/page' },
+    why: { cause: /got 500/, remedy: 'change-routes', value: '/page' },
   },
   {
     title: 'a first deploy routes to the wrong port',

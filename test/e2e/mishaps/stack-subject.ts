@@ -22,12 +22,13 @@ export class StackSubject extends Subject {
 
   override createWith(flags: string, command: readonly string[]): Promise<CommandResult> {
     this.#file = new ComposeFile({ services: { web: { image: image('busybox'), command } } });
-    return this.update(flags);
+    this.#previousFile = this.#file;
+    return this.#deployChange(flags);
   }
 
   override update(flags: string): Promise<CommandResult> {
     this.#previousFile = this.#file.copy();
-    return this.deploy(this.#file.applyFlags(shellCommands(flags).flat()));
+    return this.#deployChange(flags);
   }
 
   override follow(remedy: ApiRemedy, advice: string): Promise<CommandResult> {
@@ -48,5 +49,9 @@ export class StackSubject extends Subject {
     const path = `/srv/${this.name}.json`;
     await writeFile(this.lab.file(this.lab.manager, path), this.#file.text);
     return this.swarmctl(`stack deploy -c ${path} ${flags.join(' ')} ${this.#stack}`);
+  }
+
+  #deployChange(flags: string): Promise<CommandResult> {
+    return this.deploy(this.#file.applyFlags(shellCommands(flags).flat()));
   }
 }
