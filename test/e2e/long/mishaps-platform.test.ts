@@ -83,8 +83,7 @@ async function cutting(
   return result;
 }
 
-const TWO_CUT =
-  /WARNING: .*2 requests in flight were cut .* 4s .*stop_grace_period.*--stop-grace-period/;
+const TWO_CUT = /WARNING: .*2 requests in flight were cut .* 4s .*stop.grace.period/;
 
 const MISHAPS: readonly Mishap[] = [
   {
@@ -177,6 +176,7 @@ const MISHAPS: readonly Mishap[] = [
       ),
     warns: TWO_CUT,
     outage: 'none',
+    why: { cause: /were cut/, remedy: 'stop-grace-period', value: '5s' },
   },
   {
     title: 'a deploy cuts requests to a route',

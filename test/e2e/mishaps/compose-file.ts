@@ -9,12 +9,14 @@ const SCALARS: Readonly<Record<string, string>> = {
   '--health-interval': 'healthcheck/interval',
   '--health-retries': 'healthcheck/retries',
   '--image': 'image',
+  '--init': 'init',
   '--mode': 'deploy/mode',
   '--replicas': 'deploy/replicas',
   '--reserve-memory': 'deploy/resources/reservations/memory',
   '--restart-condition': 'deploy/restart_policy/condition',
   '--restart-delay': 'deploy/restart_policy/delay',
   '--rollback-monitor': 'deploy/rollback_config/monitor',
+  '--stop-grace-period': 'stop_grace_period',
   '--update-failure-action': 'deploy/update_config/failure_action',
   '--update-listen-timeout': 'deploy/labels/swarm.update.listen-timeout',
   '--update-monitor': 'deploy/update_config/monitor',
@@ -56,7 +58,6 @@ export class ComposeFile {
     for (let flag = words.shift(); flag; flag = words.shift()) {
       const deployFlag = DEPLOY_FLAGS[flag];
       if (deployFlag) deployFlags.push(deployFlag);
-      else if (flag === '--init') this.#change(pathOf('init'), () => true);
       else if (flag === '--force')
         this.#change(pathOf('environment/FORCED'), (n) => Number(n ?? 0) + 1);
       else this.#applyFlag(flag.replace(/-add$/, ''), words.shift() ?? '');

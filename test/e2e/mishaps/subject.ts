@@ -12,7 +12,7 @@ import type { ServicesPage } from './services-page.ts';
 
 /** Runs `$BEFORE`, listens on `$LISTEN`, and stays up if the server dies. */
 const SERVER = 'echo ok >/index.html; eval "$BEFORE"; httpd -p "$LISTEN" -h /; exec sleep 9999';
-const QUICK = '--init --restart-delay 3s --update-monitor 2s --rollback-monitor 1s';
+const QUICK = '--init=true --restart-delay 3s --update-monitor 2s --rollback-monitor 1s';
 
 export interface Init {
   readonly t: TestContext;
