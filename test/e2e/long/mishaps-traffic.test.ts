@@ -94,11 +94,7 @@ const MISHAPS: readonly Mishap[] = [
     why: { cause: /got 500/, remedy: 'accept-release' },
   },
   {
-    ...stopped(
-      'a release fails only at /, and gets a check path',
-      '500 --env-add ON=/',
-      /got 500/,
-    ),
+    ...stopped('a release fails only at /, and gets a check path', '500 --env-add ON=/', /got 500/),
     why: { cause: /got 500/, remedy: 'change-routes', value: '/page' },
   },
   {
