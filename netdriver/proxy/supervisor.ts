@@ -44,7 +44,7 @@ import { WorkerPool } from './worker-pool.ts';
 /** Workers are not children of the daemon, so it polls for their exit. */
 const POLL_MS = 250;
 const COLLECT_MS = 2_000;
-const COLLECT_IN_DEPLOY_MS = 500;
+const COLLECT_IN_DEPLOY_MS = 250;
 const RETRY_MS = 1_000;
 const SAMPLE_TIMEOUT_MS = 2_000;
 const DRAIN_TIMEOUT_MS = 5_000;
@@ -195,6 +195,7 @@ export class Supervisor {
     this.#onLoaded = onLoaded;
     this.#table = this.#isShuttingDown ? { ...table, unhealthy: 'shutting-down' } : table;
     this.#responses.assign(table);
+    if (this.#responses.isDeploying) this.#collecting.fire();
     this.#reconciling.fire();
   }
 

@@ -27,6 +27,8 @@ interface RouteWait extends Scope {
   /** Whether the command fails unless the route serves. Other routes only cause warnings. */
   isRequired(route: ApiRoute): boolean;
   isScaledToZero(route: ApiRoute): boolean;
+  /** Replaces the warning about routes whose requests fail. */
+  onFailingRequests?(): Promise<void>;
   /** The errors that the site check got. */
   readonly answers?: NonNullable<StackObject['Answers']>;
 }
@@ -44,7 +46,9 @@ export async function waitForRoutes(context: Context, wait: RouteWait): Promise<
       `WARNING: entry nodes are down (${truncatedList(down, ROUTES_SHOWN)}). If their proxies still run, the previous allow and basic-auth apply there until they reconnect: start swarmd, or take them out of DNS.\n`,
     );
   }
-  reportProblems(context, routes, wait);
+  const others = routes.filter(({ RequestsFail }) => !(RequestsFail && wait.onFailingRequests));
+  reportProblems(context, others, wait);
+  if (others.length < routes.length) await wait.onFailingRequests?.();
 }
 
 /** Waits until the entry nodes have loaded the last change to the routes of one service or stack, even a removal. */

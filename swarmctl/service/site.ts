@@ -18,6 +18,8 @@ const BEFORE_TIMEOUT_MS = 1_000;
 export interface SiteScope {
   readonly stack?: string | readonly string[];
   readonly volume?: readonly string[];
+  /** What clients get counts too. */
+  readonly clients?: boolean;
 }
 
 export interface SiteChange {

@@ -1,6 +1,7 @@
 import { type SiteAnswer, type Stack, StackFailure } from '../../../proto/gen/swarm/stacks.ts';
 import { recordOf } from '../../model/releases/record.ts';
 import { nameOf } from '../../model/specs/specs.ts';
+import { hasEnded } from '../../model/tasks/tasks.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isAcceptedSince } from '../../workloads/releases/revisions.ts';
 import { GRADES, rankOf } from '../../workloads/response-checks/probe.ts';
@@ -61,7 +62,10 @@ export class SiteStep {
     const old = this.#check.awaitedTask(tx, stack);
     if (old) {
       const doubt = `waiting for an old task of ${old.serviceAnnotations?.name} to stop answering`;
-      return { inMs: 2 * POLL_MS, ...(old.status?.container?.hasPeers && { doubt }) };
+      return {
+        inMs: 2 * POLL_MS,
+        ...(old.status?.container?.hasPeers && !hasEnded(old) && { doubt }),
+      };
     }
     const round = { answers: askSite(this.#components, routes, { keeps: 'worst' }), isDone: false };
     void Promise.allSettled([round.answers]).then(() => {

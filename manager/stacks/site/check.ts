@@ -1,7 +1,7 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
-import { isRunnable } from '../../model/tasks/tasks.ts';
+import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import { UNAVAILABLE_FACTOR } from '../../model/thresholds.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isLingering } from '../progress.ts';
@@ -12,8 +12,8 @@ export const SITE_ROUND_MS = 500;
 const GOOD_ROUNDS = 3;
 /** Outlasts an entry node's report of requests that have ceased. */
 const CLIENTS_TIMEOUT_MIN_MS = 15_000;
-/** A task that was told to stop leaves the load balancers, and reports its peers, within this time. */
-const STOP_REPORT_MS = 800;
+/** A stopping task reports its peers within this time, and entry nodes what clients get after its end. */
+const REPORT_MS = 800;
 /** A grace period may be hours long. */
 const OLD_TASKS_TIMEOUT_MS = 60_000;
 
@@ -37,9 +37,11 @@ export class SiteCheck {
     if (this.#since.size > 0 || this.#clock.monotonic() - this.#createdAt > OLD_TASKS_TIMEOUT_MS)
       return undefined;
     return tx.find('task', { stack }).find((task) => {
-      if (!isLingering(tx, task) || task.jobIteration) return false;
-      const ageMs = Math.abs(this.#clock.now() - (task.meta?.updatedAt?.getTime() ?? 0));
-      return isRunnable(task) || task.status?.container?.hasPeers || ageMs < STOP_REPORT_MS;
+      const isRecent =
+        Math.abs(this.#clock.now() - (task.meta?.updatedAt?.getTime() ?? 0)) < REPORT_MS;
+      const hasPeers = task.status?.container?.hasPeers;
+      if (hasEnded(task) || task.jobIteration) return hasPeers && isRecent;
+      return isLingering(tx, task) && (isRunnable(task) || hasPeers || isRecent);
     });
   }
 

@@ -21,7 +21,11 @@ import { mustStopFirst } from '../../model/volumes/local-volumes.ts';
 export function failureAdvice(service: Service): Advice {
   const { candidate, rollout } = recordOf(service);
   const isOfResponses = (candidate?.failure ?? rollout?.failure)?.isOfResponses;
-  return sentences(fixAdvice(service), isOfResponses && responseAdvice(service));
+  return sentences(
+    fixAdvice(service),
+    isOfResponses && responseAdvice(service),
+    isOfResponses && advise`If it needs longer to start, ${raise(service, 'response-timeout')}.`,
+  );
 }
 
 function fixAdvice(service: Service): Advice {
@@ -52,6 +56,5 @@ export function responseAdvice(service: Service): Advice {
   return sentences(
     advise`If that answer is intended, ${skip}.`,
     route && advise`To check another path, ${changeRoutes(service, [route], { check: 'PATH' })}.`,
-    advise`If it needs longer to start, ${raise(service, 'response-timeout')}.`,
   );
 }

@@ -2,7 +2,6 @@ import { groupBy } from '../../../common/base/group-by.ts';
 import { ROUTE_LIMITS } from '../../../common/limits/routes.ts';
 import type { FailingRoute } from '../../../proto/gen/swarm/routes.ts';
 import { Evidence, type Period } from './evidence.ts';
-import type { Streak } from './streak.ts';
 
 /**
  * `begins` and `ends` are fractions of the flows: each change is a Raft write, so they are far apart.
@@ -18,7 +17,7 @@ const RECOVERY_MS = 10_000;
 const EXPIRY_MS = 120_000;
 const RELAPSE_MS = 5 * 60_000;
 /** During a deploy, whose site check waits for the report. A rollback ends before its tasks have recovered. */
-const IN_DEPLOY = { lastingMs: 1_000, successes: 3, afterMs: 60_000 };
+const IN_DEPLOY = { failures: 3, successes: 3, relapseMs: 1_000, afterMs: 60_000 };
 
 type State = Pick<FailingRoute, 'isDown' | 'response' | 'taskIds'>;
 
@@ -46,12 +45,18 @@ export class RouteCondition {
     if (!this.state?.taskIds.some((id) => taskIds.has(id))) this.state = undefined;
     if (!this.state?.isDown) {
       const certain = periods.filter(({ isDoubtful }) => !isDoubtful);
-      this.#isEarly =
-        isDeploying && isOutage(this.evidence.streak, now) && rateOf(certain.slice(-1)) > 0;
+      this.#isEarly = isDeploying && this.#isOutage(now) && rateOf(certain.slice(-1)) > 0;
       if (this.#isEarly || exceeds(certain, DOWN, now)) this.#begin(certain, true, now);
       else if (!this.state && exceeds(periods, DEGRADED, now)) this.#begin(periods, false, now);
     }
     if (this.state) this.#ease(this.state, periods, now);
+  }
+
+  /** A relapse must also last, or a route that fails at random would report without pause. */
+  #isOutage(now: number): boolean {
+    const { regressions, beganAt, failedAt } = this.evidence.streak;
+    if (regressions < IN_DEPLOY.failures || now - failedAt >= RECENT_MS) return false;
+    return now - this.#downAt >= RECENT_MS || failedAt - beganAt >= IN_DEPLOY.relapseMs;
   }
 
   #hasRecovered({ isDown }: State, now: number, isDeploying: boolean): boolean {
@@ -99,11 +104,6 @@ export class RouteCondition {
       this.#easedAt = now;
     }
   }
-}
-
-function isOutage({ regressions, beganAt, failedAt }: Streak, now: number): boolean {
-  const isCurrent = now - failedAt < RECENT_MS;
-  return isCurrent && regressions >= DOWN.failures && failedAt - beganAt >= IN_DEPLOY.lastingMs;
 }
 
 /** Whether so many flows have failed for long enough, and still do. */

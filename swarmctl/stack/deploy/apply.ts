@@ -109,8 +109,8 @@ export async function followRevision(
 ): Promise<void> {
   const say = (text: string) => (flags.quiet ? undefined : print(context, text));
   // The managers check the site only at the end of a deploy.
-  const confirm = (done: string) =>
-    requireSite(context, { stack: name }, { done, isRepair: true, quiet: flags.quiet });
+  const confirm = (done: string, clients = false) =>
+    requireSite(context, { stack: name, clients }, { done, isRepair: true, quiet: flags.quiet });
   const stack = await waitUntilDeployed(context, name, revision, flags).catch(
     async (error: unknown) => {
       // A rollback must be in effect too when the command ends.
@@ -129,6 +129,11 @@ export async function followRevision(
   if (stack?.State === 'rolled-back') await confirm(`stack ${name} is rolled back`);
   await waitForRoutes(context, {
     answers: stack?.Answers ?? [],
+    // With few clients, an entry node may report just after the site check.
+    onFailingRequests: async () => {
+      if (stack?.State === 'deployed' && !flags.isOnDemand && !flags.skipResponseCheck)
+        await confirm(`revision ${revision} is deployed`, true);
+    },
     filters: [`stack=${name}`],
     outcome: 'The stack stays deployed.',
     quiet: flags.quiet,

@@ -192,7 +192,7 @@ export class ContainerController implements Controller {
         ...(items.length > 0 && { sidecars: { items } }),
         ...(ephemeralVolume && { ephemeralVolume }),
         ...(requestsCut > 0 && { requestsCut }),
-        ...(this.#hasPeers && status === 'running' && { hasPeers: true }),
+        ...(this.#hasPeers && { hasPeers: true }),
       },
       ports: portStatus(this.#task, container),
     };

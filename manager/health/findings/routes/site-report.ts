@@ -10,7 +10,7 @@ import type {
   SiteAnswer,
 } from '../../../../proto/gen/swarm/stacks.ts';
 import { isTurnedOff } from '../../../model/dependencies.ts';
-import { routeOfAnswer, siteRoutes } from '../../../stacks/site/ask.ts';
+import { routeOfAnswer, siteRoutes, withClientAnswers } from '../../../stacks/site/ask.ts';
 import type { Regression } from '../../../stacks/site/baseline.ts';
 import { expectedAnswer, isWorse } from '../../../stacks/site/baseline.ts';
 import { SITE_ROUND_MS, SiteCheck } from '../../../stacks/site/check.ts';
@@ -34,6 +34,8 @@ export interface SiteQuery {
   /** The routes that were `better` before the change. */
   readonly recovered: readonly string[];
   readonly waits: boolean;
+  /** Entry nodes' reports count too. They are current only around a deploy. */
+  readonly hearsClients?: boolean;
 }
 
 const WORKED: Answer = { grade: GRADES.fine, text: 'working' };
@@ -62,7 +64,11 @@ export async function checkSite(
     const hasOldTasks = view((tx) => stacks.some((stack) => check.awaitedTask(tx, stack)));
     if (hasOldTasks && query.waits) continue;
     const { answers } = await probeSite({ serviceIds, keepsWorst: true });
-    const results = view((tx) => answers.flatMap((answer) => resultOf(tx, answer, query) ?? []));
+    const results = view((tx) =>
+      (query.hearsClients ? withClientAnswers(tx, answers) : answers).flatMap(
+        (answer) => resultOf(tx, answer, query) ?? [],
+      ),
+    );
     const State = hasOldTasks
       ? 'pending'
       : check.judge(results.flatMap(({ regression }) => regression ?? []));

@@ -51,7 +51,8 @@ export function deployFinding(stack: Stack): Condition | undefined {
     details: isRollback
       ? [`It ${state === State.ROLLED_BACK ? 'was' : 'is being'} rolled back.`]
       : [],
-    advice: `Fix the cause and deploy again. "swarmctl stack history ${object.name}" lists the revisions.`,
+    advice:
+      `Fix the cause and deploy again. "swarmctl stack history ${object.name}" lists the revisions. ${failure?.advice ?? ''}`.trim(),
     isMuted: isRollback && failures.every(({ message }) => CANARY_FAILURE.test(message)),
   };
 }

@@ -31,7 +31,13 @@ export const siteCheckRoutes: RouteGroup = (app, { node, clock }) => {
         view: (read) => manager.readLocal(read),
         probeSite: (message) => controlFor(manager, request).probeSite(message),
       },
-      { stacks, services, recovered: query.strings('recovered'), waits: query.flag('wait') },
+      {
+        stacks,
+        services,
+        recovered: query.strings('recovered'),
+        waits: query.flag('wait'),
+        hearsClients: query.flag('clients'),
+      },
       clientSignal(reply),
     );
   });

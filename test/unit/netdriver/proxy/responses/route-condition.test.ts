@@ -139,7 +139,7 @@ for (const [title, traffic] of Object.entries(HARMLESS_400))
 test('during a deploy, an outage and its end show at once', () => {
   const from = (start: number, traffic: Traffic) =>
     changes(200, traffic, undefined, (second) => second > start);
-  assert.deepEqual(from(0, between(10, 20)), ['down@16', 'ok@22']);
+  assert.deepEqual(from(0, between(10, 20)), ['down@14', 'ok@22']);
   assert.deepEqual(from(55, between(0, 60)), ['down@22', 'ok@64']);
   assert.deepEqual(
     from(55, (second) => (second <= 60 ? [{ status: 500 }] : [])),
@@ -160,7 +160,7 @@ test('an outage shows although each request has its own path, and one broken rec
       undefined,
       () => true,
     ),
-    ['down@16'],
+    ['down@14'],
   );
   assert.deepEqual(
     changes(
