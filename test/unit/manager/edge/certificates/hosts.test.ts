@@ -59,7 +59,7 @@ test('a kept certificate warns before it expires, and survives a failed attempt 
     hostCertificateFinding(tx, world.status('a.test'), { type: 'host', id: '', name: '' }),
   );
   assert.equal(finding?.kind, 'certificate-expiring');
-  assert.match(finding.advice, /cert=SECRET or tls=acme/);
+  assert.match(finding.advice, /cert=SECRET, or set tls=acme/);
   await assert.rejects(world.control.renewCertificate({ host: 'a.test' }), /no route names/);
   world.ca.wrongDns.add('a.test');
   for (const options of [',tls=acme', '', ',tls=off', ''])
