@@ -48,6 +48,8 @@ export class FallbackJudge {
   readonly #api: Reader;
   /** By service: since when the same tasks have been up. */
   readonly #up = new Map<string, { readonly ids: string; readonly since: number }>();
+  /** What `since: 'now'` stands for. The client's clock may differ from the daemon's. */
+  #startedAt: string | undefined;
 
   constructor(api: Reader) {
     this.#api = api;
@@ -55,6 +57,8 @@ export class FallbackJudge {
 
   async read(query: OutcomeQuery, now: number): Promise<FallbackOutcome[]> {
     const all = await (query.services ? this.#readNamed(query) : this.#readAll(query));
+    this.#startedAt ??= lastTaskUpdate(all);
+    const dated = query.since === 'now' ? { ...query, since: this.#startedAt } : query;
     return all.map((facts) => {
       const { service, tasks, diagnosis } = facts;
       const findings = diagnosis?.findings ?? [];
@@ -68,7 +72,7 @@ export class FallbackJudge {
         id: service.ID,
         name: service.Spec.Name,
         isJob: isJob(service),
-        ...judge(facts, count, query, stableInMs),
+        ...judge(facts, count, dated, stableInMs),
         done: count.up.length,
         total: count.total,
         serving: diagnosis?.serving,
@@ -123,6 +127,11 @@ export class FallbackJudge {
       throw error;
     });
   }
+}
+
+function lastTaskUpdate(all: readonly Facts[]): string {
+  const times = all.flatMap(({ tasks }) => tasks.map(({ UpdatedAt }) => Date.parse(UpdatedAt)));
+  return new Date(times.reduce((last, time) => Math.max(last, time || 0), 0)).toISOString();
 }
 
 interface Count {
@@ -194,7 +203,9 @@ function judge(
   const isUnknown = findings.some(({ kind }) => kind === 'task-state-unknown');
   if ((up.length !== total && !isEnough) || awaitsTasks || isUnknown)
     return judgeMissing(facts, findings, isRollingOut);
-  if (isJob(service) || (total > 0 && up.every(({ Status }) => Status.State === 'complete')))
+  const hasCompleted = total > 0 && up.every(({ Status }) => Status.State === 'complete');
+  // An update may yet count the exit as its failure.
+  if (isJob(service) || (hasCompleted && !isRollingOut))
     return { state: 'succeeded', reason: 'completed' };
   if (stableInMs > 0) return { state: 'pending', reason: 'verifying', stableInMs };
   const success = { state: 'succeeded', reason: total > 0 ? 'running' : 'idle' } as const;

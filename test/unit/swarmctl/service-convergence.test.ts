@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { FallbackJudge } from '../../../swarmctl/service/progress/fallback.ts';
 import { OutcomeFollower } from '../../../swarmctl/service/progress/outcome.ts';
 import { FakeEngine } from './fake-engine.ts';
 import { serviceOutcome } from './outcome-fixture.ts';
@@ -141,4 +142,41 @@ test('the brief runs of a crashing task do not renew its grace', async () => {
   const follower = new OutcomeFollower({ get }, { since: 'now' });
   for (const now of [0, 20, 30]) assert.equal((await follower.next(now))[0]?.isFinal, now === 30);
   assert.deepEqual(paths.slice(0, 2), ['/outcome?since=now', '/outcome?since=then']);
+});
+
+/** Judges one service of a daemon before 0.5.0. */
+function fallbackFor(web: object, tasks: readonly object[], findings: readonly object[] = []) {
+  const get = async <T>(path: string) => {
+    if (path.startsWith('/services')) return web as T;
+    return (path.startsWith('/tasks') ? tasks : { findings }) as T;
+  };
+  const judge = new FallbackJudge({ get });
+  return async () => (await judge.read({ services: ['web'], release: true, since: 'now' }, 0))[0];
+}
+
+test('with an older daemon, only failures after the first poll count', async () => {
+  const failedAt = (UpdatedAt: string) => ({
+    ID: 't1',
+    Slot: 1,
+    DesiredState: 'shutdown',
+    Status: { State: 'failed' },
+    UpdatedAt,
+  });
+  const tasks = [failedAt('2026-01-01T00:00:00Z')];
+  const crash = { kind: 'crash-loop', severity: 'error', task: { id: 't1' } };
+  const poll = fallbackFor({ ID: 'svc1', Spec: {} }, tasks, [crash]);
+  assert.equal((await poll())?.state, 'pending');
+  tasks[0] = failedAt('2026-01-01T00:00:05Z');
+  assert.equal((await poll())?.state, 'failed');
+});
+
+test('with an older daemon, an exit with 0 does not end an update at once', async () => {
+  const Spec = { TaskTemplate: { RestartPolicy: { Condition: 'on-failure' } } };
+  const web = { ID: 'svc1', Spec, UpdateStatus: { State: 'updating' } };
+  const poll = fallbackFor(web, [
+    { ID: 't1', Slot: 1, DesiredState: 'shutdown', Status: { State: 'complete' } },
+  ]);
+  assert.equal((await poll())?.state, 'pending');
+  web.UpdateStatus.State = 'completed';
+  assert.equal((await poll())?.reason, 'completed');
 });
