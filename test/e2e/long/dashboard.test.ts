@@ -157,7 +157,7 @@ test('routes show their state, certificates, entry nodes and traffic', { skip },
   await tab.shows('[aria-label="Table of certificates"]', /shop\.localhost\s+valid\s+internal/);
   await inspect('broken-route-list');
   await tab.go('Routes', plain);
-  await tab.shows('.finding', `--route-add ${plain}:80,tls=off`);
+  await tab.shows('.finding', `set port=80 for ${plain} under services.web.x-routes`);
   await tab.shows('.facts', /Listeners\s+ok/, /Tasks\s+error/);
   await inspect('broken-route');
 

@@ -119,7 +119,11 @@ describe('service policies', { skip: noLab }, () => {
     assert.match(await swarmctl('stack ps shop'), /shop_web.1 \(canary\)/);
     assert.match(await swarmctl('service ls'), /canary 0%, awaiting promotion/);
     assert.match(await swarmctl('service inspect --pretty shop_web'), /awaiting promotion/);
-    assert.match(await swarmctl('service promote shop_web'), /Stack shop is healthy/);
+    const promoted = await swarmctl('service promote shop_web');
+    // The `autoscale-at-max` warning outlasts the previous test's load by a minute.
+    const verdict = /cannot scale up/.test(promoted) ? 'deployed with warnings' : 'healthy';
+    assert.match(promoted, new RegExp(`Stack shop is ${verdict} at`));
+    assert.doesNotMatch(promoted, /WARNING: (?!.*cannot scale up)/);
     assert.equal(await answer(), '4');
     assert.match(await swarmctl('service promote shop_web', 1), /no canary in progress/);
     assert.match(await swarmctl('audit'), /service.promote/);
