@@ -15,7 +15,6 @@ import type {
 import type { RequestCaller } from '../../proto/gen/swarm/origin.ts';
 import {
   StackEntry_Action as Action,
-  type SiteAnswer,
   type Stack,
   type StackContent,
   type StackFailure,
@@ -50,8 +49,8 @@ import { authorizePlan } from './policy/requests.ts';
 import { orphansOf, rollbackTarget, stackState } from './revisions.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from './rollout/tracker.ts';
 import { stackCertificateWarnings } from './routes.ts';
-import { regressionOf, withImprovements } from './site/baseline.ts';
-import { answersBeforeDeploy } from './site/operations.ts';
+import { regressionOf } from './site/baseline.ts';
+import { answersBeforeDeploy, storeImprovements } from './site/operations.ts';
 import { checkedModel } from './validate.ts';
 
 const EXCEPTIONS_STORED = 5;
@@ -102,7 +101,7 @@ export async function deployStack(
       stack.state === State.DEPLOYED &&
       !before.some((answer) => regressionOf(planning.tx, answer)) &&
       (await slices.run(isHealthy(planning, plan.content)));
-    await storeImprovements(context, stack, before);
+    await storeImprovements(context, name, before);
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
     const { data, warnings } = await slices.run(planData(planning, planning.tx));
     const acme = await slices.run(stackCertificateWarnings(planning.tx, name));
@@ -247,16 +246,6 @@ async function submit(
     data,
     warnings: [...warnings, ...rehearsed],
   };
-}
-
-async function storeImprovements(
-  { store }: StackContext,
-  stack: Stack,
-  answers: readonly SiteAnswer[],
-): Promise<void> {
-  const revisions = withImprovements(stack.revisions, answers);
-  if (revisions !== stack.revisions)
-    await store.update((tx) => tx.update('stack', { ...stack, revisions }));
 }
 
 /** A rollout without writes, so that an unchanged deploy of a broken stack does not end as a success. */

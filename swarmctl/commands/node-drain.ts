@@ -19,17 +19,26 @@ export interface DrainFlags {
 
 const PROGRESS_LINES = 10;
 
-/** `node drain`. `node` is the name for messages, and `path` its URL. */
+/** `node drain`. `node` is the name for messages, and `ref` is the one for the API. */
 export async function drain(
   context: Context,
-  { node, path }: { readonly node: string; readonly path: string },
+  { node, ref }: { readonly node: string; readonly ref: string },
   { wait = false, moveVolumes = false, dryRun = false }: DrainFlags,
 ): Promise<void> {
   if (wait && dryRun) throw new CliError('--wait and --dry-run cannot be used together');
+  const path = `/nodes/${ref}`;
+  const confirmSite =
+    wait &&
+    (await (
+      await import('../service/site.ts')
+    ).watchSite(context, { node: decodeURIComponent(ref) }));
   const query = { moveVolumes, dryRun };
   const { State, Steps } = await context.api.post<DrainStatus>(`${path}/drain`, { query });
   if (Steps.length > 0) print(context, drainTable(Steps));
-  if (wait) return waitUntilDrained(context, node, path);
+  if (confirmSite) {
+    await waitUntilDrained(context, node, path);
+    return confirmSite({ done: `node ${node} is drained` });
+  }
   for (const hint of new Set(Steps.flatMap(({ Hint }) => Hint ?? []))) {
     print(context, escapeLine(hint));
   }

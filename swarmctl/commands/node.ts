@@ -100,7 +100,7 @@ export function register(program: Command, context: Context): void {
     .option('--move-volumes', 'also move the local volumes of services to other nodes')
     .option('--wait', 'wait until the node is drained; exit 1 if the drain is blocked')
     .action(async (name: string, flags: DrainFlags) =>
-      drain(context, { node: name, path: `/nodes/${await resolveSelf(context, name)}` }, flags),
+      drain(context, { node: name, ref: await resolveSelf(context, name) }, flags),
     );
   addRoleCommand(node, context, 'promote', 'manager');
   addRoleCommand(node, context, 'demote', 'worker');

@@ -14,10 +14,11 @@ import { Lines } from '../output/lines.ts';
 /** A hanging site must not delay its repair. */
 const BEFORE_TIMEOUT_MS = 1_000;
 
-/** A volume stands for the services that mount it, and their stacks. */
+/** A volume or node stands for the services that use it, and their stacks. */
 export interface SiteScope {
   readonly stack?: string | readonly string[];
   readonly volume?: readonly string[];
+  readonly node?: string;
   /** What clients get counts too. */
   readonly clients?: boolean;
 }
@@ -86,7 +87,7 @@ async function fetchSite(
   scope: SiteScope,
   options?: { readonly recovered: readonly string[]; readonly wait: boolean },
 ): Promise<Site | undefined> {
-  if (!scope.stack?.length && !scope.volume?.length) return undefined;
+  if (!scope.stack?.length && !scope.volume?.length && !scope.node) return undefined;
   try {
     return await api.get<Site>('/site', { ...scope, ...options });
   } catch (error) {

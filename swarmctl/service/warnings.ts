@@ -1,6 +1,4 @@
 import type { ServiceObject } from '../../common/api/docker/objects.ts';
-import { settingName } from '../../common/remedies/settings.ts';
-import { apiSubject } from '../../common/remedies/subject.ts';
 import type { Context } from '../output/context.ts';
 
 /** An answer to a request that creates or updates a service. */
@@ -21,7 +19,7 @@ export function printServiceWarnings(context: Context, services: readonly Servic
 
 export function sleepingText({ Spec }: ServiceObject): string {
   const { Name } = Spec;
-  return `service ${Name} is sleeping and has no task: a request to its route wakes it ("swarmctl route ls -f service=${Name}"), and min=1 in ${settingName(apiSubject(Spec), 'autoscale')} keeps it awake`;
+  return `service ${Name} is sleeping and has no task: a request to its route wakes it ("swarmctl route ls -f service=${Name}"), and min=1 in its autoscale policy keeps it awake`;
 }
 
 /** Explains an empty list of tasks or logs. */

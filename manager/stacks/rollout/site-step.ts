@@ -10,7 +10,13 @@ import { askSite, siteRoutes, withClientAnswers } from '../site/ask.ts';
 import type { Regression } from '../site/baseline.ts';
 import { counterpart, isWorse, regressionOf } from '../site/baseline.ts';
 import { SITE_ROUND_MS, SiteCheck } from '../site/check.ts';
-import { changedKeys, failureText, regressionsText, siteAdvice } from '../site/describe.ts';
+import {
+  answerText,
+  changedKeys,
+  failureText,
+  regressionsText,
+  siteAdvice,
+} from '../site/describe.ts';
 
 const POLL_MS = 50;
 
@@ -82,7 +88,10 @@ export class SiteStep {
       .flatMap((answer) => regressionOf(tx, answer) ?? [])
       .filter((one) => !this.#isOverruled(tx, one));
     const state = this.#check.judge(regressions);
-    if (state === 'succeeded') return { answers };
+    if (state === 'succeeded') {
+      const starting = answers.find((answer) => this.#check.awaitsStart(tx, answer));
+      return starting ? { inMs: SITE_ROUND_MS, doubt: answerText(starting) } : { answers };
+    }
     if (state === 'pending') return { inMs: SITE_ROUND_MS, doubt: regressionsText(regressions) };
     const isInherited = !regressions.some((one) => this.#workedBefore(tx, one));
     const spared = stack.spec?.rollsBackOnFailure ? ', so nothing is rolled back' : '';
@@ -91,7 +100,7 @@ export class SiteStep {
     return {
       failure: StackFailure.fromPartial({
         message,
-        advice: regressions[0] && siteAdvice(regressions[0]),
+        advice: regressions[0] && siteAdvice(tx, regressions[0]),
       }),
       isInherited,
     };

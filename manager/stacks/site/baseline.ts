@@ -11,10 +11,10 @@ import type { ServiceRoute } from '../../model/routes/hosts.ts';
 import { routesOfHost } from '../../model/routes/hosts.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { findStack } from '../../model/specs/stack-content.ts';
-import type { Answer } from '../../workloads/response-checks/probe.ts';
 import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { probedRoutes } from '../../workloads/response-checks/comparisons.ts';
+import type { Answer } from '../../workloads/response-checks/probe.ts';
 import { GRADES, probeName, rankOf } from '../../workloads/response-checks/probe.ts';
 import { isSuccessful } from '../revisions.ts';
 import { routeOfAnswer } from './ask.ts';
@@ -77,16 +77,17 @@ export function withImprovements(
   revisions: readonly StackRevision[],
   answers: readonly SiteAnswer[],
 ): readonly StackRevision[] {
-  const index = revisions.findLastIndex(isSuccessful);
-  const revision = revisions[index];
-  const known = revision?.answers?.answers ?? [];
+  const revision = revisions.at(-1);
+  // What runs after a failed deploy says nothing about the revision before it.
+  if (!revision || !isSuccessful(revision)) return revisions;
+  const known = revision.answers?.answers ?? [];
   const better = answers.filter((answer) => {
     const old = known.find(({ route }) => route === answer.route);
-    // A failed deploy may have added the route.
-    return old ? isWorse(old, answer) : rankOf(answer) <= GRADES.missing || !revision?.answers;
+    // An error must not become the baseline of a route that has none.
+    return old ? isWorse(old, answer) : rankOf(answer) <= GRADES.missing;
   });
-  if (!revision || better.length === 0) return revisions;
-  return revisions.with(index, { ...revision, answers: toStored([...better, ...known]) });
+  if (better.length === 0) return revisions;
+  return revisions.with(-1, { ...revision, answers: toStored([...better, ...known]) });
 }
 
 /** For the stack's current revision, as it succeeds. A route that was not asked keeps its earlier answer. */

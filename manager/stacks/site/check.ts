@@ -1,11 +1,16 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import type { SiteAnswer } from '../../../proto/gen/swarm/stacks.ts';
+import { backendsOf } from '../../model/routes/backends.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
+import { servingOf } from '../../model/serving.ts';
 import { hasEnded, isRunnable } from '../../model/tasks/tasks.ts';
 import { UNAVAILABLE_FACTOR } from '../../model/thresholds.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isLingering } from '../progress.ts';
+import { routeOfAnswer } from './ask.ts';
 import type { Regression } from './baseline.ts';
+import { expectedAnswer } from './baseline.ts';
 
 export const SITE_ROUND_MS = 500;
 /** After a failure. Each stale connection of a pool fails once, between good answers. */
@@ -43,6 +48,18 @@ export class SiteCheck {
       if (hasEnded(task) || task.jobIteration) return hasPeers && isRecent;
       return isLingering(tx, task) && (isRunnable(task) || hasPeers || isRecent);
     });
+  }
+
+  /** A new route cannot fail, but its backend gets one response timeout to start. */
+  awaitsStart(tx: ReadTx, answer: SiteAnswer): boolean {
+    const served = answer.mayBeStarting && routeOfAnswer(tx, answer);
+    if (!served || expectedAnswer(tx, served, answer)) return false;
+    // Clients wait for a routed task that does not listen, and name its port.
+    if (backendsOf(tx, served, servingOf(tx, served.service), this.#clock.now()).fault)
+      return false;
+    return (
+      this.#clock.monotonic() - this.#createdAt < (newResponseCheck(served.service)?.timeoutMs ?? 0)
+    );
   }
 
   judge(regressions: readonly Regression[]): SiteState {

@@ -1,11 +1,18 @@
+import type { Advice } from '../../../common/api/health/remedies.ts';
 import { truncatedList } from '../../../common/base/text.ts';
-import { wording } from '../../../common/remedies/advise.ts';
+import { advise, alternatives, NO_ADVICE, wording } from '../../../common/remedies/advise.ts';
+import { command } from '../../../common/remedies/commands.ts';
+import type { Remedy } from '../../../common/remedies/remedy.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { SiteAnswer, Stack, StackRevision } from '../../../proto/gen/swarm/stacks.ts';
 import { failingDependencies } from '../../model/dependencies.ts';
 import { logsCommand } from '../../model/routes/request-failures.ts';
-import { remedySubject } from '../../model/specs/remedy-subject.ts';
+import { completedSlots } from '../../model/services/completed.ts';
+import { isJob } from '../../model/specs/modes.ts';
+import { operation, remedySubject } from '../../model/specs/remedy-subject.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { contentOf } from '../../model/specs/stack-content.ts';
+import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { isSuccessful, serviceKey } from '../revisions.ts';
 import type { Regression } from './baseline.ts';
@@ -39,13 +46,30 @@ export function failureText(tx: ReadTx, stack: Stack, regressions: readonly Regr
   ].join('; ');
 }
 
-export function siteAdvice({ service: routed }: Regression): string {
+export function siteAdvice(tx: ReadTx, { service: routed }: Regression): string {
   const service = remedySubject(routed);
   return [
     `See ${logsCommand(routed)}.`,
     `If the site needs longer to start, ${wording({ action: 'raise', setting: 'response-timeout', service })}.`,
-    `If that answer is intended, or a migration is yet to run, ${wording({ action: 'skip-response-check', service })}.`,
-  ].join(' ');
+    migrationAdvice(tx, routed).advice,
+    `If that answer is intended, ${wording({ action: 'skip-response-check', service })}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+/** No deploy repeats work that has completed, although a restore may have undone it. */
+export function migrationAdvice(tx: ReadTx, routed: Service): Advice {
+  const stack = stackOf('service', routed);
+  const reruns = (stack ? tx.find('service', { stack }) : []).flatMap((one): Remedy[] => {
+    if (one.cronStatus || one.oneOff || one.stopped) return [];
+    if (isJob(one)) return [command('run-job', nameOf(one.spec))];
+    return completedSlots(one, tx.find('task', { serviceId: one.id })) > 0
+      ? [operation('restart', one)]
+      : [];
+  });
+  if (reruns.length === 0) return NO_ADVICE;
+  return advise`If restored data lacks a migration, ${alternatives(reruns.slice(0, NAMES_SHOWN))}.`;
 }
 
 /** The services that deploys have changed since the last successful revision. */

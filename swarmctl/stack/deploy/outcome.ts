@@ -16,7 +16,10 @@ export function outcomeOf(
     return `${failed}, and was rolled back${exceptions ? ` in part: ${exceptions}` : ''}.`;
   }
   if (Revision > revision) return `${failed}, and so did the rollback: ${Message}`;
-  const isRollback = revisions.some((one) => one.Revision === revision && one.RollbackOf);
+  // A deploy without changes checks a rollback that succeeded earlier.
+  const isRollback = revisions.some(
+    (one) => one.Revision === revision && one.RollbackOf && one.State !== 'deployed',
+  );
   if (paused.length > 0 || (isRollback && rolledBack.length === 0)) {
     const also = paused.length > 0 ? `, and so did the rollback of ${paused.join(', ')}` : '';
     return `${failed}${also}: see "swarmctl why ${Name}". If a newer release has migrated data, deploy such a release, or restore a backup.`;
@@ -29,6 +32,9 @@ export function outcomeOf(
         : '';
     return `${failed}, and ${rolledBack.join(', ')} ${rolledBack.length > 1 ? 'were' : 'was'} rolled back. Fix the cause and deploy again.${rest}`;
   }
-  const remedy = canRollBack ? `, or run "swarmctl stack rollback ${Name}"` : '';
+  const isUnchanged = revisions.some(
+    (one) => one.Revision === revision && one.State === 'deployed',
+  );
+  const remedy = canRollBack && !isUnchanged ? `, or run "swarmctl stack rollback ${Name}"` : '';
   return `${failed}. Fix the cause and deploy again${remedy}.`;
 }

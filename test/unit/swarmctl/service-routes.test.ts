@@ -179,6 +179,7 @@ test('a deploy shows its routes, and fails for one that does not serve', async (
     serve([state], {
       'POST /stacks/app/deploy': { json: { Revision: 1, Changes, Warnings: [] } },
       'GET /stacks/app': { body: '{"State":"deployed","Revision":1,"Services":[]}\n' },
+      'GET /findings': { json: { verdict: 'healthy', findings: [] } },
     });
     return swarmctl(DEPLOY);
   };

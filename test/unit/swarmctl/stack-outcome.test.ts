@@ -16,4 +16,11 @@ test('a rollback is advised, unless one has just failed', () => {
     [advises({}, []), advises({}, ['web']), advises({ RollbackOf: 1 }, [])],
     [true, false, false],
   );
+  const verified = [
+    { Revision: 2, State: 'deployed', RollbackOf: 1 },
+  ] as unknown as StackRevision[];
+  assert.doesNotMatch(
+    outcomeOf(stack, verified, 2, { completed: [], paused: [] }),
+    /backup|rollback/,
+  );
 });

@@ -14,7 +14,8 @@ import { remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { siteRoutes } from '../../../stacks/site/ask.ts';
 import type { Regression } from '../../../stacks/site/baseline.ts';
 import { regressionOf } from '../../../stacks/site/baseline.ts';
-import { answerText, regressionText } from '../../../stacks/site/describe.ts';
+import { answerText, migrationAdvice, regressionText } from '../../../stacks/site/describe.ts';
+import { stackOf } from '../../../store/index-keys.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { GRADES, probeName, rankOf } from '../../../workloads/response-checks/probe.ts';
 import type { Context } from '../context.ts';
@@ -77,13 +78,20 @@ export function answerFinding(
       ...sentences(change({ protocol: isTls ? 'https' : 'http' })),
     };
   }
+  const details = dependencyDetails(tx, service);
   const elsewhere = advise`If that answer is intended, have another path checked: ${change({ check: 'PATH' })}.`;
   return {
     ...base,
     ...(isError && regression ? outage : { severity: 'warning' }),
     summary: regression ? regressionText(regression) : answerText(answer),
-    details: dependencyDetails(tx, service),
-    ...advise`See ${logsCommand(service)}. ${elsewhere}`,
+    details,
+    ...(details.length > 0
+      ? advise`Start with that service: see "swarmctl why ${stackOf('service', service)}".`
+      : sentences(
+          `See ${logsCommand(service)}.`,
+          !answer.mayBeStarting && regression && migrationAdvice(tx, service),
+          elsewhere,
+        )),
   };
 }
 

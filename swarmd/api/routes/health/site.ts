@@ -15,15 +15,18 @@ export const siteCheckRoutes: RouteGroup = (app, { node, clock }) => {
     const manager = requireManager(node);
     const query = new Query(request);
     const [stacks, refs] = [query.strings('stack'), query.strings('service')];
-    const volumes = query.strings('volume');
-    if (stacks.length + refs.length + volumes.length === 0)
-      throw invalid('name a stack, a service or a volume');
+    const [volumes, nodeRef] = [query.strings('volume'), query.string('node')];
+    if (stacks.length + refs.length + volumes.length === 0 && !nodeRef)
+      throw invalid('name a stack, a service, a volume or a node');
     const services = await manager.read((tx) => {
       const missing = stacks.find((stack) => tx.find('service', { stack }).length === 0);
       if (missing !== undefined) throw notFound(`stack ${missing} not found`);
       const mounters = volumes.length > 0 ? mountersOf(tx, volumes) : [];
-      const all = new Set([...refs, ...mounters.map(({ task }) => task.serviceId)]);
-      return Array.from(all, (ref) => lookUp(tx, 'service', ref));
+      const hosted = nodeRef ? tx.find('task', { nodeId: lookUp(tx, 'node', nodeRef).id }) : [];
+      const users = [...mounters.map(({ task }) => task), ...hosted].flatMap(
+        ({ serviceId }) => tx.get('service', serviceId) ?? [],
+      );
+      return [...new Set([...refs.map((ref) => lookUp(tx, 'service', ref)), ...users])];
     });
     return checkSite(
       {

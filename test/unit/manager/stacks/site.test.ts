@@ -4,7 +4,7 @@ import { sleep } from '../../../../common/async/clock.ts';
 import { diagnose } from '../../../../manager/health/findings/diagnose.ts';
 import { checkSite } from '../../../../manager/health/findings/routes/site-report.ts';
 import { imageOf } from '../../../../manager/model/specs/specs.ts';
-import { isRunnable, isRunning } from '../../../../manager/model/tasks/tasks.ts';
+import { isRunnable, isRunning, stateSince } from '../../../../manager/model/tasks/tasks.ts';
 import { web } from '../workloads/canary/bench.ts';
 import { StackBench } from './bench.ts';
 import { service } from './models.ts';
@@ -21,7 +21,7 @@ const front = (labels = {}, image = 'front') =>
 const site = (image: string, labels = {}) => [front(labels), service('api', { image })];
 
 /** The routed `web` passes on what `api` answers: 500 for the image `http500`, unless `outage` overrides it. */
-async function start(t: TestContext, image = 'v1') {
+async function start(t: TestContext, image = 'v1', startupMs = 0) {
   const bench = await StackBench.start(t, 1);
   const { plane } = bench;
   const world = { outage: (): number | undefined => undefined, requests: 0 };
@@ -31,7 +31,10 @@ async function start(t: TestContext, image = 'v1') {
     const task = plane.store
       .view((tx) => tx.find('task', { serviceId }))
       .findLast((one) => isRunnable(one) && isRunning(one));
-    const own = task ? Number(/^http(\d+)/.exec(imageOf(task.spec))?.[1] ?? 200) : 502;
+    const own =
+      task && plane.clock.now() - stateSince(task) >= startupMs
+        ? Number(/^http(\d+)/.exec(imageOf(task.spec))?.[1] ?? 200)
+        : 502;
     return { status: world.outage() ?? own };
   };
   await bench.deploy(site(image));
@@ -212,11 +215,10 @@ test('a new leader finishes the check', async (t) => {
 test('a change without a revision is compared with what worked just before it', async (t) => {
   const bench = await start(t, 'http500');
   bench.world.outage = () => 200;
-  const [route] = (await bench.check()).Routes;
-  assert.equal(route?.Change, 'better');
-  bench.world.outage = () => 500;
   assert.equal((await bench.check()).State, 'succeeded');
-  assert.equal((await bench.check([route.Name])).State, 'failed');
+  bench.world.outage = () => 500;
+  assert.equal((await bench.check()).State, 'failed');
+  assert.match(await bench.why(), /^error/);
 });
 
 test('why names a stopped dependency, and a task that speaks only TLS', async (t) => {
@@ -230,4 +232,22 @@ test('why names a stopped dependency, and a task that speaks only TLS', async (t
   );
   plane.sendProbe = async ({ protocol }) => ({ status: protocol === 'https' ? 200 : 400 });
   assert.match(await bench.why(), /^error.*speaks only TLS.*protocol=https/);
+});
+
+test('a first deploy waits for a backend that is starting, and never fails for it', async (t) => {
+  assert.equal((await (await start(t, 'v1', 9_000)).status())?.Answers, undefined);
+  const never = await start(t, 'http502');
+  assert.equal(await never.state(), 'deployed 1');
+  await never.submit(site('http502b'));
+  assert.ok((await never.settle()) < 10_000);
+});
+
+test("a route's advice names the stack's migration", async (t) => {
+  const bench = await start(t);
+  const spec = {
+    mode: { $case: 'replicatedJob', replicatedJob: { maxConcurrent: 1, totalCompletions: 1 } },
+  } as const;
+  await bench.deploy([...site('v1'), service('migrate', { image: 'done', spec })]);
+  bench.world.outage = () => 500;
+  assert.match(await bench.why(), /"swarmctl job run app_migrate"/);
 });
