@@ -15,6 +15,11 @@ export const FINDING_LIMITS = {
   watchedPorts: { subject: 'published ports of a task that are checked for a listener', max: 32 },
   watchedRange: { subject: 'consecutive target ports; a longer range is not checked', max: 4 },
   portInterval: { subject: "time between checks of a task's ports", max: 10, unit: 'seconds' },
+  anyPortWatch: {
+    subject: "time in which a stack's task is checked for its first listener",
+    max: 300,
+    unit: 'seconds',
+  },
   unpublishedPorts: { subject: 'unpublished listening ports that a task reports', max: 8 },
   unpublishedChanges: { subject: 'reports in a row in which only those ports change', max: 5 },
   listenTimeout: { subject: '`--update-listen-timeout`', max: 21_600, unit: 'seconds' },

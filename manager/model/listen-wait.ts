@@ -2,22 +2,25 @@
 
 import { routedPortsOf } from '../../common/edge/routed-ports.ts';
 import {
+  isForAnyPort,
   isRoutedPort,
   openedPorts,
   targetOf,
   watchedPorts,
 } from '../../common/workloads/tasks/listening.ts';
 import type { ListenWait, Service, Task } from '../../proto/gen/swarm/objects.ts';
-import { type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
+import { type AnyPortStatus, type ListenStatus, TaskReason } from '../../proto/gen/swarm/types.ts';
 import { isUpdating, openCandidate } from './releases/facts.ts';
 import { claimOf, routesOf } from './routes/hosts.ts';
 import { isDirty, isOfThisUpdate } from './services/dirty.ts';
-import { listenTimeoutMs } from './services/update-config.ts';
+import { anyPortTimeoutMs, listenTimeoutMs } from './services/update-config.ts';
 import { reasonOf } from './tasks/reason.ts';
 import { isRunnable, isRunning } from './tasks/tasks.ts';
 
+type ListeningReplicas = Record<'onWatchedPort' | 'onAnyPort', Task | undefined>;
+
 /** By the tasks of a service, which one plan would otherwise search for each of its new slots. */
-const listeningReplicas = new WeakMap<readonly Task[], Task | undefined>();
+const listeningReplicas = new WeakMap<readonly Task[], ListeningReplicas>();
 
 export interface Succession {
   /** The earlier tasks of the new task's slot, oldest first. */
@@ -33,6 +36,11 @@ export function listenStatusOf(task: Task): ListenStatus | undefined {
   return task.status?.container?.listening;
 }
 
+/** Agents report it only for a stack's tasks without watched ports or a health check. */
+export function anyPortStatusOf(task: Task | undefined): AnyPortStatus | undefined {
+  return task?.status?.container?.anyPort;
+}
+
 /** The ports of the task's wait that it has not opened. */
 function awaitedPorts(task: Task): string[] {
   const opened = openedPorts(listenStatusOf(task));
@@ -44,7 +52,7 @@ function awaitedPorts(task: Task): string[] {
  * working task, and a deadline would interrupt a long recovery or migration again and again.
  */
 export function listenWaitFor(service: Service, succession: Succession): ListenWait | undefined {
-  if (watchedPorts(service.spec?.endpoint).length === 0) return undefined;
+  if (watchedPorts(service.spec?.endpoint).length === 0) return anyPortWaitFor(service, succession);
   const old = predecessorOf(succession);
   if (!old || listenTimeoutMs(service) === 0) return undefined;
   const inherited = awaitedPorts(old).length > 0 ? old.listenWait : undefined;
@@ -59,15 +67,42 @@ export function listenWaitFor(service: Service, succession: Succession): ListenW
   return { ports, timeoutMs, startupMs };
 }
 
+/** A wait that was not met passes to tasks of the same spec only, so its warning ends with the next release. */
+function anyPortWaitFor(
+  service: Service,
+  { slot, tasks, isMove }: Succession,
+): ListenWait | undefined {
+  const last = slot.findLast((task) => isForAnyPort(task.listenWait) || anyPortStatusOf(task));
+  const isSameSpec = last !== undefined && !isDirty(service, last, undefined);
+  const status = anyPortStatusOf(last);
+  const waitAfter = (known: { startupMs: number } | undefined) => {
+    const timeoutMs = known && anyPortTimeoutMs(service, known.startupMs);
+    return timeoutMs ? { ports: [], timeoutMs, startupMs: known.startupMs } : undefined;
+  };
+  if (status?.hasListened) return isSameSpec && !isMove ? undefined : waitAfter(status);
+  if (isSameSpec) return waitAfter(last.listenWait);
+  const serving = slot.length > 0 ? slot.find(servesAnyPort) : replicasAmong(tasks).onAnyPort;
+  return waitAfter(anyPortStatusOf(serving));
+}
+
+function servesAnyPort(task: Task): boolean {
+  return anyPortStatusOf(task)?.hasListened === true && isRunnable(task) && isRunning(task);
+}
+
 /** Another replica stands in if the slot is new, or its task has not listened yet. */
 function predecessorOf({ slot, tasks }: Succession): Task | undefined {
-  const last = slot.findLast((task) => task.listenWait ?? listenStatusOf(task));
+  const last = slot.findLast((task) => task.listenWait?.ports.length || listenStatusOf(task));
   if (last && (last.listenWait || hasListened(last))) return last;
-  if (!listeningReplicas.has(tasks)) {
-    const replica = tasks.find((task) => isRunnable(task) && isRunning(task) && hasListened(task));
-    listeningReplicas.set(tasks, replica);
-  }
-  return listeningReplicas.get(tasks);
+  return replicasAmong(tasks).onWatchedPort;
+}
+
+function replicasAmong(tasks: readonly Task[]): ListeningReplicas {
+  const replicas = listeningReplicas.get(tasks) ?? {
+    onWatchedPort: tasks.find((task) => isRunnable(task) && isRunning(task) && hasListened(task)),
+    onAnyPort: tasks.find(servesAnyPort),
+  };
+  listeningReplicas.set(tasks, replicas);
+  return replicas;
 }
 
 function hasListened(task: Task): boolean {

@@ -6,7 +6,7 @@ import { advise } from '../../common/remedies/advise.ts';
 import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../store/types.ts';
-import { listenStatusOf } from './listen-wait.ts';
+import { anyPortStatusOf, listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
 import { unreachablePeersOf } from './nodes/unreachable-peers.ts';
 import { completedSlots } from './services/completed.ts';
@@ -15,7 +15,7 @@ import { isJob, replicasOf } from './specs/modes.ts';
 import { operation, setTo } from './specs/remedy-subject.ts';
 import { byAge, isRunnable, isRunning } from './tasks/tasks.ts';
 
-/** Why a running task does not answer on a published or routed port. Each is also a kind of finding. */
+/** Why a running task does not answer where it should. Each is also a kind of finding. */
 export type FaultKind =
   | 'not-listening'
   | 'port-closed'
@@ -33,7 +33,7 @@ export interface Serving {
   readonly serves: boolean | undefined;
   /** The tasks that answer, whatever their spec. */
   readonly tasks: ReadonlySet<Task>;
-  /** A task with a spare port, which it never opened, is both here and in `tasks`. */
+  /** A task that never opened a spare port, or has no watched one, is both here and in `tasks`. */
   readonly faults: readonly Fault[];
 }
 
@@ -63,6 +63,7 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
     else if (status?.closed.some((port) => status.lost.length > 0 || !isUnrouted(service, port))) {
       faults.push({ task, kind: status.lost.length > 0 ? 'port-closed' : 'not-listening' });
     }
+    if (anyPortStatusOf(task)?.hasListened === false) faults.push({ task, kind: 'not-listening' });
     if (status && !isListening(status)) continue;
     if (onPath) dropsPackets = true;
     else tasks.add(task);
@@ -82,8 +83,11 @@ export function exposureOf({ spec }: Service): string {
 /** Follows the name of one task, or of several. */
 export function faultText({ kind, task }: Fault): string {
   const { closed = [], lost = [] } = listenStatusOf(task) ?? {};
+  const loopback = anyPortStatusOf(task)?.loopback;
   switch (kind) {
     case 'not-listening':
+      if (loopback?.length) return `listening only on loopback (${loopback.join(', ')})`;
+      if (loopback) return 'not listening on any TCP port, unlike before';
       return `not listening on ${closed.join(', ')}`;
     case 'port-closed':
       return `no longer listening on ${lost.join(', ')}`;

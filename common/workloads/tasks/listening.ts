@@ -1,5 +1,6 @@
 // The ports that agents watch, and the meaning of their reports. A port is written `80/tcp`.
 
+import type { ListenWait } from '../../../proto/gen/swarm/objects.ts';
 import type { EndpointSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
   type ListenStatus,
@@ -64,6 +65,11 @@ function isInRange(port: PortConfig, targets: ReadonlySet<string>): boolean {
 /** A port that was never open does not count while another is: many services publish a spare one. */
 export function isListening({ open, lost, isPaused }: ListenStatus): boolean {
   return open.length > 0 && lost.length === 0 && !isPaused;
+}
+
+/** Such a wait never fails its task. Agents before 0.5.0 skip it. */
+export function isForAnyPort(wait: ListenWait | undefined): boolean {
+  return wait?.ports.length === 0;
 }
 
 /** The published ports on which the task has listened at some time. */

@@ -14,6 +14,7 @@ import { defaultOrderOf } from './update-order.ts';
 const DEFAULT_CONFIG = UpdateConfig.fromPartial({ parallelism: 1 });
 const DEFAULT_MONITOR_MS = 5_000;
 const DEFAULT_LISTEN_TIMEOUT_MS = 150_000;
+const ANY_PORT_TIMEOUT_MS = 10_000;
 /** The default listen timeout is at least this multiple of the predecessor's startup time. */
 const STARTUP_FACTOR = 2;
 /** A replacement that does not run by then counts as failed. */
@@ -42,4 +43,10 @@ export function listenTimeoutMs({ spec }: Service, startupMs = 0): number {
   const scaledMs = STARTUP_FACTOR * Math.ceil(startupMs / 1_000) * 1_000;
   const defaultMs = Math.min(Math.max(DEFAULT_LISTEN_TIMEOUT_MS, scaledMs), LISTEN_TIMEOUT_MAX_MS);
   return parseListenTimeout(spec?.annotations?.labels[LISTEN_TIMEOUT_LABEL]) ?? defaultMs;
+}
+
+/** The wait for any port is short, because a service may rightly stop listening. */
+export function anyPortTimeoutMs(service: Service, startupMs: number): number {
+  const timeoutMs = Math.max(ANY_PORT_TIMEOUT_MS, STARTUP_FACTOR * startupMs);
+  return Math.min(timeoutMs, listenTimeoutMs(service, startupMs));
 }

@@ -1,4 +1,5 @@
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { isForAnyPort } from '../../../common/workloads/tasks/listening.ts';
 import type { ListenWait, Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
@@ -45,7 +46,7 @@ export function* startTasks(plan: Plan, starts: StartTimes): Steps {
 
 /** A listen timeout is raised for a migration that is under way. */
 function extendWait(plan: Plan, task: Task, wait: ListenWait): void {
-  if (stateOf(task) >= TaskState.RUNNING || wait.timeoutMs === 0) return;
+  if (stateOf(task) >= TaskState.RUNNING || wait.timeoutMs === 0 || isForAnyPort(wait)) return;
   const timeoutMs = listenTimeoutMs(plan.service, wait.startupMs);
   if (timeoutMs > wait.timeoutMs)
     plan.actions.push({ kind: 'extend', taskId: task.id, listenWait: { ...wait, timeoutMs } });

@@ -167,6 +167,52 @@ describe('the site check', { skip: noLab, concurrency: 3 }, () => {
     await stack.assertServes(FIRST_SITE);
   });
 
+  test('waits for a backend without a health check to listen, and warns of loopback', async (t) => {
+    const stack = new SiteStack(t, lab, 'unchecked');
+    const proxy = { depends_on: { app: { condition: 'service_started' } } };
+    stack.override({ services: { proxy, app: { healthcheck: { test: ['NONE'] } } } });
+    const first = { ...FIRST_SITE, app: { LISTEN_DELAY_S: 4 } };
+    passed(await stack.deploy(first));
+    await converges(() => stack.assertServes(first));
+
+    const second = changed(first, 'app');
+    for (const replace of [() => stack.deploy(second), () => stack.swarmctl('stack restart app')]) {
+      let isDone = false;
+      const outcome = replace().finally(() => {
+        isDone = true;
+      });
+      while (!isDone) await assertStatus(stack, 200);
+      passed(await outcome);
+      await stack.assertServes(second);
+    }
+
+    const loopback = changed(second, 'app', { app: { ADDRESS: '127.0.0.1' } });
+    const { code, output } = await stack.deploy(loopback);
+    assert.equal(code, 1, output);
+    assert.match(output, /unchecked\.test.*\b502\b/);
+    assert.match((await stack.swarmctl('why unchecked')).output, /only on loopback \(8000\/tcp\)/);
+    assert.match(passed(await stack.deploy(second)), SAYS_HEALTHY);
+  });
+
+  test('warns of a backend that moves to loopback in a stack without routes', async (t) => {
+    const stack = new SiteStack(t, lab, 'unrouted');
+    const deployOn = async (address: string): Promise<string> => {
+      const command = `python3 -m http.server --bind ${address} 8000`;
+      const app = { image: image('django'), command, stop_signal: 'KILL' };
+      stack.project.compose({ name: stack.name, services: { app } });
+      return passed(await stack.swarmctl('stack deploy'));
+    };
+    assert.match(await deployOn('0.0.0.0'), SAYS_HEALTHY);
+    for (const output of [
+      await deployOn('127.0.0.1'),
+      (await stack.swarmctl('why unrouted')).output,
+    ]) {
+      assert.match(output, /only on loopback \(8000\/tcp\)/);
+      assert.doesNotMatch(output, SAYS_HEALTHY);
+    }
+    assert.match(await deployOn('0.0.0.0'), SAYS_HEALTHY);
+  });
+
   test('explains a task that speaks only TLS', async (t) => {
     const stack = new SiteStack(t, lab, 'secure');
     stack.project.write('tls.pem', await pemFor('secure.test'));

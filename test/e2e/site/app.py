@@ -58,6 +58,7 @@ if sys.argv[1:]:
 
 # A stopping task keeps serving its open connections, as a graceful shutdown does.
 signal.signal(signal.SIGTERM, lambda *_: (time.sleep(int(setting("STOP_DELAY_S", 0))), os._exit(0)))
-server = ThreadingHTTPServer(("", int(setting("PORT", 8000))), Handler)
+time.sleep(int(setting("LISTEN_DELAY_S", 0)))
+server = ThreadingHTTPServer((setting("ADDRESS", ""), int(setting("PORT", 8000))), Handler)
 open("/started", "w").close()
 server.serve_forever()

@@ -26,6 +26,7 @@ import {
 } from '../controller.ts';
 import { TaskAllowLists } from './allow-lists.ts';
 import { lostWithHost } from './exit-error.ts';
+import { AnyPortWatch } from './readiness/any-port-watch.ts';
 import { portStatus } from './readiness/port-status.ts';
 import { PortWatch, type PortWatchComponents } from './readiness/port-watch.ts';
 import { ResponseGate } from './readiness/response-gate.ts';
@@ -58,6 +59,7 @@ export class ContainerController implements Controller {
   readonly #main: TaskContainer;
   readonly #sidecars: Sidecars;
   readonly #ports: PortWatch;
+  readonly #anyPort: AnyPortWatch;
   readonly #responses: ResponseGate;
   readonly #allowLists: TaskAllowLists;
   #canary: Task['canary'];
@@ -79,6 +81,7 @@ export class ContainerController implements Controller {
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
+    this.#anyPort = new AnyPortWatch(components, init.task, () => this.#main.find());
     this.#allowLists = new TaskAllowLists(components, init.task, () => this.#main.find());
     this.#responses = new ResponseGate(components.clock, init.task);
   }
@@ -99,6 +102,7 @@ export class ContainerController implements Controller {
         () => this.#main.start(ended),
       );
       this.#ports.follow(ended);
+      this.#anyPort.begin(ended);
       await this.#sidecars.start(ended, report);
       await this.#sidecars.during(this.#untilReady(ended, report), ended);
     });
@@ -117,6 +121,7 @@ export class ContainerController implements Controller {
     await this.#stoppingOnFailure(signal, (ended) => {
       this.#followProbes(ended, report);
       this.#ports.follow(ended, report);
+      this.#anyPort.follow(ended, report);
       const running = this.#sidecars.during(this.#main.wait(ended, report), ended, report);
       return this.#responses.during(running, ended);
     });
@@ -188,6 +193,7 @@ export class ContainerController implements Controller {
         exitCode: status === 'running' ? 0 : exitCode,
         homemadeImageBytes: this.#main.localOnlyImageBytes,
         ...(this.#ports.status && { listening: this.#ports.status }),
+        ...(this.#anyPort.status && { anyPort: this.#anyPort.status }),
         ...(isReady ? { ready: true } : {}),
         ...(items.length > 0 && { sidecars: { items } }),
         ...(ephemeralVolume && { ephemeralVolume }),
@@ -313,6 +319,12 @@ export class ContainerController implements Controller {
       await engine.admitTraffic(id);
     if (holdsTraffic || !hasHealthCheck)
       this.#isListening = await unlessAborted(engine.serves(id), signal);
+    // This wait follows the admission, since a server may resolve its service's name before it listens.
+    if (this.#anyPort.isWaiting)
+      await Promise.race([
+        this.#anyPort.untilSettled(signal),
+        engine.wait(id, 'not-running', signal),
+      ]);
     if (this.#ports.status?.closed.length) this.#ports.sample();
   }
 

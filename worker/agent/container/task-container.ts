@@ -12,6 +12,7 @@ import {
   seedConflictText,
   sidecarText,
 } from '../../../common/workloads/tasks/errors.ts';
+import { isForAnyPort } from '../../../common/workloads/tasks/listening.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
@@ -70,7 +71,7 @@ export class TaskContainer {
   /** The engine alone cannot tell when such a task is ready. */
   get holdsTraffic(): boolean {
     if (this.#sidecar) return false;
-    if (this.#task.responseCheck?.holdsTraffic) return true;
+    if (this.#task.responseCheck?.holdsTraffic || isForAnyPort(this.#task.listenWait)) return true;
     return this.#task.spec?.sidecars !== undefined || this.hasHooks('post-start');
   }
 

@@ -183,10 +183,11 @@ export class TaskManager {
     if (text !== undefined) this.#note = { message: text, ...cause };
     const { message, reason, sidecar } = this.#components.controller.notice?.() ?? this.#note;
     const { container } = this.#status;
-    const { listening, sidecars, hasPeers } =
+    const { listening, anyPort, sidecars, hasPeers } =
       (container && this.#components.controller.status()?.container) ?? {};
     const isSame =
       listening === container?.listening &&
+      anyPort === container?.anyPort &&
       hasPeers === container?.hasPeers &&
       isDeepStrictEqual(sidecars, container?.sidecars);
     if (message === this.#status.message && isSame) return;
@@ -198,6 +199,7 @@ export class TaskManager {
       container: container && {
         ...container,
         listening,
+        ...(anyPort && { anyPort }),
         ...(sidecars && { sidecars }),
         ...(hasPeers && { hasPeers }),
       },

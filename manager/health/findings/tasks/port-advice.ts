@@ -6,15 +6,22 @@ import type { Subject } from '../../../../common/remedies/subject.ts';
 import { targetOf, watchedPorts } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import type { ListenStatus } from '../../../../proto/gen/swarm/types.ts';
-import { listenStatusOf } from '../../../model/listen-wait.ts';
+import { anyPortStatusOf, listenStatusOf } from '../../../model/listen-wait.ts';
 import { hasRestrictedPort } from '../../../model/networks/allow-lists.ts';
 import { routedPortRemedy } from '../../../model/routes/port-remedy.ts';
 import { raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { serviceRef } from '../describe.ts';
 
-/** What to do about a routed or published port that the task has never opened. */
+/** What to do about a port that the task has never opened. */
 export function portAdvice(task: Task, service: Service): Advice {
   const { name } = serviceRef(service);
+  const anyPort = anyPortStatusOf(task);
+  if (anyPort) {
+    const fix = anyPort.loopback.length
+      ? 'Configure the server to listen on 0.0.0.0 or [::]: other services do not reach loopback.'
+      : `Look for the cause in "swarmctl service logs ${name}".`;
+    return { advice: `${fix} If nothing connects to it, this warning ends with its next release.` };
+  }
   const status = listenStatusOf(task);
   const routed = closedRoutedPort(task);
   const remedy =

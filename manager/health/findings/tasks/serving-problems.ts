@@ -10,7 +10,7 @@ import { overlayAdvice } from '../nodes/overlay-findings.ts';
 import { closedRoutedPort, portAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
-/** The tasks that run, and do not answer on a published or routed port. */
+/** The tasks that run, and do not answer where they should. */
 export function servingProblems(
   context: Context,
   service: Service,
@@ -22,7 +22,7 @@ export function servingProblems(
     return {
       ...fault,
       severity: serving.tasks.has(task) && !closedRoutedPort(task) ? 'warning' : 'error',
-      since: status ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
+      since: status || kind === 'not-listening' ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
       text: `running, but ${faultText(fault)}${status ? `; ${listeningText(status)}` : ''}`,
       details: [],
       ...adviceFor(context, fault, service),

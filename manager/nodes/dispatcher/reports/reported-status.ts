@@ -43,6 +43,7 @@ export function reportedStatus(
     !portStatus &&
     !sidecar &&
     !container?.listening &&
+    !container?.anyPort &&
     !container?.ephemeralVolume &&
     !container?.sidecars;
   if (!isShort && sizeOf({ container, portStatus, sidecar }) > BYTES_MAX) {

@@ -74,6 +74,7 @@ export class StatusQueue {
     // At most once per batch, because it scans the nodes.
     let storesReady: boolean | undefined;
     let storesListening: boolean | undefined;
+    let storesReleases: boolean | undefined;
     this.#components.store
       .batch(reports.values(), (tx, report) => {
         let { container } = report.status;
@@ -86,8 +87,11 @@ export class StatusQueue {
           if (!storesListening)
             container = { ...container, listening: undefined, ephemeralVolume: undefined };
         }
-        if (container?.hasPeers && !supportsLevel(tx, RELEASES_FEATURE_LEVEL))
-          container = { ...container, hasPeers: undefined };
+        if (container?.hasPeers || container?.anyPort) {
+          storesReleases ??= supportsLevel(tx, RELEASES_FEATURE_LEVEL);
+          if (!storesReleases)
+            container = { ...container, hasPeers: undefined, anyPort: undefined };
+        }
         const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });
       })

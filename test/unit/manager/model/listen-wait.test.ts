@@ -8,7 +8,11 @@ import {
 import { listenTimeoutText } from '../../../../common/workloads/tasks/errors.ts';
 import { listenWaitFor } from '../../../../manager/model/listen-wait.ts';
 import { type ListenWait, Service, Task } from '../../../../proto/gen/swarm/objects.ts';
-import { type ListenStatus, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import {
+  type AnyPortStatus,
+  type ListenStatus,
+  TaskState,
+} from '../../../../proto/gen/swarm/types.ts';
 
 const OPEN = { open: ['80/tcp'] };
 const WAIT = { ports: ['80/tcp'], timeoutMs: 150_000, startupMs: 0 };
@@ -97,4 +101,48 @@ test("a route's new port is awaited although another route keeps the old one", (
   });
   const wait = listenWaitFor(service, { slot, tasks: slot, isMove: false });
   assert.deepEqual(wait?.ports, ['80/tcp', '81/tcp']);
+});
+
+const ANY_PORT = { ports: [], timeoutMs: 10_000, startupMs: 4_000 };
+const LISTENED = { hasListened: true, startupMs: 4_000 };
+
+function backend(anyPort?: Partial<AnyPortStatus>, listenWait?: ListenWait): Task {
+  return Task.fromPartial({
+    specVersion: { index: 1 },
+    desiredState: TaskState.RUNNING,
+    status: { state: TaskState.RUNNING, container: { anyPort } },
+    listenWait,
+  });
+}
+
+function backendWait(
+  slot: Task[],
+  { index = 2, timeout = '', isMove = false, tasks = slot } = {},
+): ListenWait | undefined {
+  const annotations = { labels: timeout ? { [LISTEN_TIMEOUT_LABEL]: timeout } : {} };
+  const spec = { annotations, task: { forceUpdate: index } };
+  return listenWaitFor(Service.fromPartial({ specVersion: { index }, spec }), {
+    slot,
+    tasks,
+    isMove,
+  });
+}
+
+test('without watched ports, any port is awaited briefly if the predecessor listened', () => {
+  const slot = [backend(LISTENED)];
+  assert.deepEqual(backendWait(slot), ANY_PORT);
+  assert.deepEqual(backendWait(slot, { index: 1, isMove: true }), ANY_PORT);
+  assert.deepEqual(backendWait([], { tasks: slot }), ANY_PORT);
+  assert.deepEqual(backendWait([...slot, backend(undefined, ANY_PORT)]), ANY_PORT);
+  assert.equal(backendWait([backend({ ...LISTENED, startupMs: 20_000 })])?.timeoutMs, 40_000);
+  assert.equal(backendWait(slot, { timeout: '3s' })?.timeoutMs, 3_000);
+  assert.equal(backendWait(slot, { timeout: '0' }), undefined);
+  assert.equal(backendWait(slot, { index: 1 }), undefined);
+  assert.equal(backendWait([backend()], { tasks: slot }), undefined);
+});
+
+test('an unmet wait for any port outlasts a crash, but not the release', () => {
+  const slot = [backend({ hasListened: false }, ANY_PORT)];
+  assert.deepEqual(backendWait(slot, { index: 1 }), ANY_PORT);
+  assert.equal(backendWait(slot), undefined);
 });

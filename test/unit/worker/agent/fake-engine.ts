@@ -66,7 +66,9 @@ export class FakeEngine {
   #next = 1;
   readonly volumes: FakeVolumes;
 
-  /** `random` draws the stamps' IDs, so each node of a cluster needs its own. */
+  /** `random` draws the stamps' IDs, so each node of a cluster needs its own. */ /** The start time that containers get. */
+  startedAt = 1;
+
   constructor(random: Random = seededRandom(5)) {
     this.volumes = new FakeVolumes(random, () => this.containers.values());
   }
@@ -272,7 +274,7 @@ export class FakeEngine {
     const container = this.#get(id);
     if (container.state.status === 'running') return false;
     for (const { name } of container.mounts) checkActive(name, this.volumes.stamps.get(name));
-    this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: 1 });
+    this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: this.startedAt });
     this.#emit(container, 'start');
     this.onStart?.(this.#get(id));
     return true;

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import type { Listener } from '../../../../netdriver/index.ts';
 import type { ListenWait } from '../../../../proto/gen/swarm/objects.ts';
 import {
+  type AnyPortStatus,
   type ListenStatus,
   type PortConfig,
   PortConfig_Protocol as Protocol,
@@ -114,4 +116,77 @@ test('a timeout that is raised applies to the wait under way', async (t) => {
   );
   await world.run(200_000);
   assert.match(world.manager.task('t').status?.message ?? '', /timeout 10m/);
+});
+
+const ANY_PORT = { listenWait: { ports: [], timeoutMs: 10_000 } };
+const anyPortOf = (world: AgentWorld): AnyPortStatus | undefined =>
+  world.manager.task('t').status?.container?.anyPort;
+
+async function startedInStack(
+  t: TestContext,
+  init: Parameters<typeof task>[2] = {},
+): Promise<AgentWorld> {
+  const world = await AgentWorld.start();
+  t.after(() => world.agent.stop({ leave: false }));
+  world.sockets = [tcp(8000, '127.0.0.1'), udp(53)];
+  world.engine.startedAt = world.manager.clock.now();
+  const serviceAnnotations = { labels: { [STACK_LABEL]: 'shop' } };
+  await world.manager.put({ tasks: [task('t', 'n1', { serviceAnnotations, ...init })] });
+  await world.run(4_000);
+  return world;
+}
+
+async function assertStoppedPolling(world: AgentWorld): Promise<void> {
+  const reads = world.socketReads;
+  await world.run(60_000);
+  assert.equal(world.socketReads, reads);
+}
+
+test("a stack's task reports its first listener on any port, and polling is bounded", async (t) => {
+  const world = await startedInStack(t);
+  assert.deepEqual(
+    [world.manager.task('t').status?.state, anyPortOf(world)],
+    [TaskState.RUNNING, undefined],
+  );
+  world.sockets = [tcp(8000)];
+  await world.run(2_000);
+  assert.ok(anyPortOf(world)!.startupMs >= 3_000);
+  await assertStoppedPolling(world);
+
+  const worker = await startedInStack(t);
+  await worker.run(310_000);
+  await assertStoppedPolling(worker);
+  assert.ok(worker.socketReads < 60);
+  assert.equal(anyPortOf(worker), undefined);
+});
+
+test('a successor is an admitted backup until it listens on any port', async (t) => {
+  const world = await startedInStack(t, ANY_PORT);
+  assert.ok(world.engine.calls.some((call) => call.startsWith('admit')));
+  await world.restartAgent();
+  await world.run(1_000);
+  assert.deepEqual(
+    [world.manager.task('t').status?.state, world.isBackup],
+    [TaskState.STARTING, true],
+  );
+  world.sockets = [tcp(9000)];
+  await world.reaches('t', TaskState.RUNNING, 1_500);
+  assert.deepEqual([anyPortOf(world)?.hasListened, world.isBackup], [true, false]);
+  await assertStoppedPolling(world);
+});
+
+test('a task runs when the wait for any port times out, and reports loopback until it listens', async (t) => {
+  const world = await startedInStack(t, ANY_PORT);
+  await world.reaches('t', TaskState.RUNNING, 7_500);
+  await world.restartAgent();
+  await world.run(400_000);
+  assert.deepEqual([anyPortOf(world)?.loopback, world.isBackup], [['8000/tcp'], false]);
+  world.sockets = [tcp(8000)];
+  await world.run(10_500);
+  assert.equal(anyPortOf(world)?.hasListened, true);
+});
+
+test('plain services and jobs are not polled for any port', async (t) => {
+  for (const init of [{ serviceAnnotations: {} }, { jobIteration: { index: 1 } }])
+    assert.equal((await startedInStack(t, init)).socketReads, 0);
 });

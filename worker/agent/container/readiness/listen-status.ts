@@ -50,6 +50,6 @@ function mayBeMeant({ protocol, port }: Listener, closed: string): boolean {
   return closed.endsWith('/udp') && port < EPHEMERAL_PORT_MIN;
 }
 
-function portOf({ port, protocol }: Listener): string {
+export function portOf({ port, protocol }: Listener): string {
   return `${port}/${protocol}`;
 }

@@ -121,7 +121,7 @@ export class PortWatch {
   }
 }
 
-function pollDelayMs(closedMs: number): number {
+export function pollDelayMs(closedMs: number): number {
   if (closedMs > STARTING_MS) return Infinity;
   return Math.min(Math.max(POLL_MIN_MS, BACKOFF_RATIO * closedMs), STARTING_POLL_MS);
 }

@@ -110,3 +110,20 @@ test('a task that fits no node names each lacking resource, with figures', async
   );
   assert.match(finding!.advice, /update --reserve-cpu 1 --reserve-memory 512M web"/);
 });
+
+test('a timeout of the wait for any port is a warning, without an alert', async (t) => {
+  for (const [loopback, text] of [
+    [['8000/tcp'], /listening only on loopback \(8000\/tcp\)/],
+    [[], /not listening on any TCP port/],
+  ] as const) {
+    const world = await AlertWorld.start(t);
+    await world.service('web');
+    await world.task('web', {
+      slot: 1,
+      status: { container: { anyPort: { loopback: [...loopback] } } },
+    });
+    assert.deepEqual(await verdict(world), [true, 'warning not-listening']);
+    assert.match((await world.why('web')).findings[0]!.summary, text);
+    assert.deepEqual(await world.after(600), []);
+  }
+});
