@@ -53,7 +53,7 @@ export class SiteStep {
     if (!round?.isDone) return { inMs: POLL_MS };
     this.#round = undefined;
     this.#nextAt = clock.monotonic() + SITE_ROUND_MS;
-    const answers = await round.answers;
+    const answers = this.#check.withUnasked(await round.answers);
     return store.view((tx) => this.#judge(tx, withClientAnswers(tx, answers)));
   }
 
@@ -64,7 +64,7 @@ export class SiteStep {
     if (!spec?.verifiesOnly && (rollbackOf || isOnDemand)) return {};
     const stack = nameOf(spec);
     const routes = siteRoutes(tx, tx.find('service', { stack }));
-    if (routes.length === 0) return {};
+    if (routes.length === 0 && !this.#check.hasDoubts) return {};
     const old = this.#check.awaitedTask(tx, stack);
     if (old) {
       const doubt = `waiting for an old task of ${old.serviceAnnotations?.name} to stop answering`;

@@ -31,6 +31,7 @@ export class SiteCheck {
   /** Monotonic, by route: its first regression, and the first that no starting server explains. */
   readonly #since = new Map<string, { readonly worse: number; wrong?: number }>();
   #goodRounds = GOOD_ROUNDS;
+  #answers: readonly SiteAnswer[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -39,7 +40,7 @@ export class SiteCheck {
 
   /** An old task that may still answer in place of its successor. No round counts until it has ended. */
   awaitedTask(tx: ReadTx, stack: string): Task | undefined {
-    if (this.#since.size > 0 || this.#clock.monotonic() - this.#createdAt > OLD_TASKS_TIMEOUT_MS)
+    if (this.hasDoubts || this.#clock.monotonic() - this.#createdAt > OLD_TASKS_TIMEOUT_MS)
       return undefined;
     return tx.find('task', { stack }).find((task) => {
       const isRecent =
@@ -60,6 +61,18 @@ export class SiteCheck {
     return (
       this.#clock.monotonic() - this.#createdAt < (newResponseCheck(served.service)?.timeoutMs ?? 0)
     );
+  }
+
+  get hasDoubts(): boolean {
+    return this.#since.size > 0;
+  }
+
+  /** A doubted route keeps its last answer if it can no longer be asked, as when its service falls asleep. */
+  withUnasked(answers: readonly SiteAnswer[]): readonly SiteAnswer[] {
+    const isUnasked = ({ route }: SiteAnswer) =>
+      this.#since.has(route) && !answers.some((one) => one.route === route);
+    this.#answers = [...answers, ...this.#answers.filter(isUnasked)];
+    return this.#answers;
   }
 
   judge(regressions: readonly Regression[]): SiteState {

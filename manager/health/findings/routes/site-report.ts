@@ -63,7 +63,7 @@ export async function checkSite(
   for (const check = new SiteCheck(clock); ; await sleep(clock, SITE_ROUND_MS, signal)) {
     const hasOldTasks = view((tx) => stacks.some((stack) => check.awaitedTask(tx, stack)));
     if (hasOldTasks && query.waits) continue;
-    const { answers } = await probeSite({ serviceIds, keepsWorst: true });
+    const answers = check.withUnasked((await probeSite({ serviceIds, keepsWorst: true })).answers);
     const results = view((tx) =>
       (query.hearsClients ? withClientAnswers(tx, answers) : answers).flatMap(
         (answer) => resultOf(tx, answer, query) ?? [],

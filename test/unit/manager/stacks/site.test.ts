@@ -251,3 +251,12 @@ test("a route's advice names the stack's migration", async (t) => {
   bench.world.outage = () => 500;
   assert.match(await bench.why(), /"swarmctl job run app_migrate"/);
 });
+
+test('a broken route does not pass by becoming unreachable', async (t) => {
+  const bench = await start(t);
+  await bench.submit(site('http500'));
+  await bench.until(() => bench.stack?.siteDoubt !== undefined);
+  bench.plane.sendProbe = async () => 'unreachable';
+  await bench.settle();
+  assert.match(await bench.state(), /^failed 2.*500/);
+});
