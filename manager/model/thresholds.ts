@@ -5,6 +5,8 @@ export const STABLE_MS = 5_000;
 /** Likewise, once it listens. A busy node takes over a second to report an exit. */
 export const STABLE_WHEN_READY_MS = 2_000;
 
+/** A one-shot task is awaited for twice its predecessor's lifetime, of which this much counts. */
+export const SHORT_RUN_MS = 60_000;
 /** Failures in a row that end a deploy. Fewer may be a client that started before its database. */
 export const CRASH_LOOP_FAILURES = 3;
 /** Two shorter runs in a row are a crash loop, and during a longer one it is no outage. */

@@ -23,7 +23,7 @@ import { activeCanary, rejectedCanary } from '../services/canary.ts';
 import { isCompletedSlot } from '../services/completed.ts';
 import { isOld } from '../services/dirty.ts';
 import { awaitedJobs } from '../services/job-exclusion.ts';
-import { jobOutcome, latestIteration } from '../services/jobs.ts';
+import { hasOutdatedRun, jobOutcome, latestIteration } from '../services/jobs.ts';
 import { slotKey } from '../services/slots.ts';
 import { faultText, servingOf } from '../serving.ts';
 import { isJob, replicasOf } from '../specs/modes.ts';
@@ -43,7 +43,7 @@ import { pinningClaims } from '../volumes/claims.ts';
 import { rivalsOf } from '../volumes/copy-state.ts';
 import { severalCopies } from '../volumes/obstacles.ts';
 import { consecutiveFailures, keepsFailing } from './failures.ts';
-import { hasHealthChecks, stablePeriodMs } from './stability.ts';
+import { exitWaitMs, hasHealthChecks, stablePeriodMs } from './stability.ts';
 
 export interface Health {
   readonly state: 'updating' | 'ready' | 'failed';
@@ -142,6 +142,13 @@ function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: Heal
   if (state === 'succeeded')
     return { ...counts, state: 'ready', message: 'completed', hasCompleted: true };
   if (state === 'failed') {
+    if (hasOutdatedRun(tx, job))
+      return {
+        ...counts,
+        state: 'ready',
+        message: 'not run since the rollback',
+        hasCompleted: true,
+      };
     return { ...counts, state, message: error, failedTask: failedTask?.id, isExhausted: true };
   }
   // A job with a limited number of attempts gets all of them.
@@ -171,10 +178,12 @@ function serviceHealth(
   );
   const completed = slots.filter(isCompletedSlot);
   const hasCompleted = running.length === 0;
+  const periodMs = options.stableMs ?? stablePeriodMs(service, current);
+  const exitMs = periodMs > 0 ? exitWaitMs(service, tasks) : 0;
   const changesAt =
     hasCompleted && completed.length > 0
       ? undefined
-      : stableAt(options.stableMs ?? stablePeriodMs(service, current), running, options);
+      : stableAt(Math.max(periodMs, exitMs), running, options);
   const counts = {
     upToDate: running.length + completed.length,
     desired,
@@ -201,7 +210,10 @@ function serviceHealth(
     return { ...counts, state: 'ready', message, hasCompleted };
   }
   if (isUp) {
-    const message = 'verifying that it keeps running';
+    const message =
+      exitMs > periodMs
+        ? 'verifying that it completes or keeps running'
+        : 'verifying that it keeps running';
     return {
       ...counts,
       state: 'updating',
@@ -210,9 +222,9 @@ function serviceHealth(
       isHealthy: hasHealthChecks(service),
     };
   }
-  if (isUpdatePaused(service) && !options.ignoresUpdate)
-    return { ...counts, ...updateFailure(service, tasks) };
   const dead = slots.find((slot) => isExhausted(slot) && !isCompletedSlot(slot))?.at(-1);
+  if (isUpdatePaused(service) && !options.ignoresUpdate)
+    return { ...counts, ...updateFailure(service, tasks), ...(dead && { isExhausted: true }) };
   if (dead) {
     return {
       ...counts,

@@ -8,8 +8,10 @@ import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../nodes/node-name.ts';
 import { acceptsTasks } from '../nodes/nodes.ts';
+import { isJob } from '../specs/modes.ts';
 import { isExhausted } from '../tasks/restart-policy.ts';
 import { byAge, isRunnable, iterationOf, stateOf } from '../tasks/tasks.ts';
+import { isOld } from './dirty.ts';
 import { slotKey } from './slots.ts';
 
 const DEFAULT_RETRIES = 2;
@@ -66,6 +68,17 @@ export function jobOutcome(
     return { state: 'running', completed, wanted, error: '' };
   }
   return { state: 'failed', completed, wanted, error: errorOf(tx, failedTask), failedTask };
+}
+
+/** Whether the latest run had another spec than `job`, as after a stack's rollback. */
+export function hasOutdatedRun(tx: ReadTx, job: Service): boolean {
+  if (!isJob(job) || job.cronStatus) return false;
+  const last = tx
+    .find('task', { serviceId: job.id })
+    .filter((task) => iterationOf(task) === latestIteration(job))
+    .sort(byAge)
+    .at(-1);
+  return last !== undefined && isOld(tx, job, last);
 }
 
 function errorOf(tx: ReadTx, { status, nodeId }: Task): string {

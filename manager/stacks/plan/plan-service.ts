@@ -20,6 +20,7 @@ import { recordOf } from '../../model/releases/record.ts';
 import { claimsOf, isWaiting } from '../../model/routes/handovers.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { isDirty, withForcedUpdate } from '../../model/services/dirty.ts';
+import { hasOutdatedRun } from '../../model/services/jobs.ts';
 import { isJob } from '../../model/specs/modes.ts';
 import { withCredentialsOf, withoutCredentials } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
@@ -198,13 +199,13 @@ function planUpdate(
     // Any update runs a job again, so new credentials alone are no reason for one.
     const isChanged = !isSameSpec(withoutCredentials(before), withoutCredentials(merged));
     const mayRun = !isRollback && !current.cronStatus;
-    if (!isChanged && !(mayRun && (state === 'failed' || mustRestart)))
-      return { action: Action.NONE };
+    const isDue = state === 'failed' || mustRestart || hasOutdatedRun(tx, current);
+    if (!isChanged && !(mayRun && isDue)) return { action: Action.NONE };
     const isSameJob = isSameSpec(
       withoutPolicies(withoutCredentials(before)),
       withoutPolicies(withoutCredentials(merged)),
     );
-    const runs = mayRun && (!isSameJob || state === 'failed' || mustRestart);
+    const runs = mayRun && (!isSameJob || isDue);
     return {
       action: runs ? Action.RESTART : Action.WRITE,
       change: change('update', merged, runs),

@@ -1,6 +1,8 @@
 // Which releases of its target a stack's rollback restores, and what may surprise its caller.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
+import { wording } from '../../../common/remedies/advise.ts';
+import { command } from '../../../common/remedies/commands.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { ServiceSpec } from '../../../proto/gen/swarm/specs.ts';
 import {
@@ -10,11 +12,13 @@ import {
   type StackEntry,
   type StackRevision,
 } from '../../../proto/gen/swarm/stacks.ts';
-import { byName, findByName } from '../../admission/stack/specs.ts';
+import { byId, byName, findByName, mergedSpec } from '../../admission/stack/specs.ts';
 import { removedReferences } from '../../model/references.ts';
 import { isRejected } from '../../model/releases/facts.ts';
 import { recordOf, releasesOf } from '../../model/releases/record.ts';
 import { changesRelease } from '../../model/routes/task-targets.ts';
+import { completedTaskOf } from '../../model/services/completed.ts';
+import { hasOutdatedRun } from '../../model/services/jobs.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { contentOf, serviceOf } from '../../model/specs/stack-content.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -71,6 +75,10 @@ export function* restorableEntries(tx: ReadTx, request: RollbackRequest): Steps<
       entry = undefined;
       cause = BEHIND_BARRIER;
     }
+    if (isAutomatic && entry && service && rerunsWork(tx, service, entry)) {
+      entry = undefined;
+      cause = 'would run its completed task again';
+    }
     if (entry) entries.push(entry);
     else spared.add(name);
     const outcome = entry ? 'keeps its accepted release' : 'is not rolled back';
@@ -93,6 +101,7 @@ export function* targetWarnings(
       warnings.push(
         `service ${nameOf(entry.service?.spec)}: revision ${target.number} ${BEHIND_BARRIER}`,
       );
+    warnings.push(...jobWarnings(tx, entry));
     yield;
   }
   const [fled, latest] = stack.revisions.filter(({ isOnDemand }) => !isOnDemand).slice(-2);
@@ -118,6 +127,29 @@ export function* targetWarnings(
     if (changes.length > 0 || remedy) warnings.push(`this rollback changes ${effect}${remedy}`);
   }
   return warnings;
+}
+
+/** A rollback runs no existing job, since that may be a migration. */
+function jobWarnings(tx: ReadTx, entry: StackEntry): string[] {
+  const name = nameOf(entry.service?.spec);
+  const job = findByName(tx, 'service', name);
+  if (!job || entry.action !== Action.WRITE || entry.replacedIds.includes(job.id)) return [];
+  const restored = { ...job, spec: restoredSpec(tx, job, entry), specVersion: undefined };
+  if (!hasOutdatedRun(tx, restored)) return [];
+  const remedy = wording(command('run-job', name));
+  return [
+    `a rollback does not run job ${name}, so the results of its last run stay; to replace them, ${remedy} afterwards`,
+  ];
+}
+
+function rerunsWork(tx: ReadTx, service: Service, entry: StackEntry): boolean {
+  if (hasRelease(tx, entry, service.spec)) return false;
+  const tasks = tx.find('task', { serviceId: service.id });
+  return completedTaskOf(service, tasks, restoredSpec(tx, service, entry)) !== undefined;
+}
+
+function restoredSpec(tx: ReadTx, { spec }: Service, entry: StackEntry): ServiceSpec {
+  return byId(tx, mergedSpec(serviceOf(entry), spec && byName(tx, spec)));
 }
 
 function wasRejected(

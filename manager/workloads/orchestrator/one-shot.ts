@@ -8,6 +8,7 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { lifetime } from '../../model/health/failures.ts';
+import { looksOneShot } from '../../model/services/completed.ts';
 import { exposureOf } from '../../model/serving.ts';
 import { isOwnFailure } from '../../model/tasks/reason.ts';
 import { restartOf } from '../../model/tasks/restart-policy.ts';
@@ -25,6 +26,7 @@ export function isCompletedOneShot(plan: Plan, key: string, task: Task): boolean
   const slot = plan.slots.get(key) ?? [];
   const index = slot.findIndex(({ id }) => id === task.id);
   if (slot.slice(index + 1).some(isRunnable)) return false;
+  if (looksOneShot(plan.service)) return true;
   const earlier = slot.slice(0, index).filter(hasStarted);
   const old = earlier.findLast(isRunnable) ?? earlier.at(-1);
   if (!old || endedByItself(old) || declaresOneShot(plan, old, task)) return true;

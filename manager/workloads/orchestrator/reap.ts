@@ -3,6 +3,8 @@ import type { Cluster, Node, Service, Task } from '../../../proto/gen/swarm/obje
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { byLastWrite } from '../../model/meta.ts';
 import { isUpdating } from '../../model/releases/facts.ts';
+import { releasesOf } from '../../model/releases/record.ts';
+import { completedTaskOf } from '../../model/services/completed.ts';
 import { isOfThisUpdate } from '../../model/services/dirty.ts';
 import { isGlobal } from '../../model/specs/modes.ts';
 import { isOwnFailure } from '../../model/tasks/reason.ts';
@@ -52,6 +54,11 @@ export function reapSlot({ service, cluster, tasks, node, isStoreFull }: SlotVie
     isUpdating(service) &&
     kept.find((task) => endedByItself(task) && isOwnFailure(task) && isOfThisUpdate(service, task));
   if (attempt) needed.add(attempt);
+  // The accepted release's completed task keeps a failed update from rolling back to it.
+  const completed =
+    service?.releases?.candidate &&
+    completedTaskOf(service, kept, releasesOf(service).accepted.spec);
+  if (completed) needed.add(completed);
   const historic = kept
     .filter((task) => isHistoric(task, node) && !needed.has(task))
     .sort(byLastWrite);

@@ -18,6 +18,7 @@ import { withRouteClaims } from '../../model/routes/claims.ts';
 import { routesOf } from '../../model/routes/hosts.ts';
 import { replacedHost } from '../../model/routes/task-targets.ts';
 import { withCurrentScaleStatus } from '../../model/services/autoscale.ts';
+import { completedTaskOf } from '../../model/services/completed.ts';
 import { changesTasks, isDirty } from '../../model/services/dirty.ts';
 import { configOf } from '../../model/services/update-config.ts';
 import { isJob } from '../../model/specs/modes.ts';
@@ -105,6 +106,8 @@ function rejection(
   if (!isWanted || isRollingBack(service)) return held();
   if (rollout?.kind === RolloutKind.RESTART) return held('a restart has nothing to roll back');
   if (!candidate || !accepted.spec) return held('there is no previous spec');
+  if (completedTaskOf(service, tx.find('task', { serviceId: service.id }), accepted.spec))
+    return held('a rollback would run the completed task of the previous spec again');
   if (barrier)
     return held(
       'the previous spec is older than a rejected release that replaced its tasks, and may have migrated data',

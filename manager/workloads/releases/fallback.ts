@@ -4,6 +4,7 @@ import { limitRefusal } from '../../admission/service/stack-limits.ts';
 import { removedReferences } from '../../model/references.ts';
 import { releasesOf } from '../../model/releases/record.ts';
 import type { Versioned } from '../../model/routes/task-targets.ts';
+import { completedTaskOf } from '../../model/services/completed.ts';
 import { withCurrentCredentials } from '../../model/specs/sidecars.ts';
 import { dataMounts } from '../../model/volumes/local-volumes.ts';
 import type { ReadTx } from '../../store/types.ts';
@@ -18,6 +19,7 @@ export function fallbackOf(tx: ReadTx, service: Service): Template | undefined {
   const spec = withCurrentCredentials({ ...service.spec, task: former.task }, service.spec);
   const isUsable =
     keepsDataOf(service, spec.task) &&
+    !completedTaskOf(service, tx.find('task', { serviceId: service.id }), former) &&
     removedReferences(tx, spec).length === 0 &&
     !limitRefusal(tx, { ...service, spec });
   const endpoint = { spec: former.endpoint ?? EndpointSpec.create() };

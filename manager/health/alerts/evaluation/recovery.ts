@@ -5,7 +5,7 @@ import { Stack_State as StackState } from '../../../../proto/gen/swarm/stacks.ts
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { isUpdatePaused, isUpdating } from '../../../model/releases/facts.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
-import { jobOutcome } from '../../../model/services/jobs.ts';
+import { hasOutdatedRun, jobOutcome } from '../../../model/services/jobs.ts';
 import type { Context } from '../../findings/context.ts';
 import { nextStartFinding } from '../../findings/data/idle-data.ts';
 import { updateFinding } from '../../findings/services/update-findings.ts';
@@ -31,7 +31,7 @@ export function awaitsRecovery(context: Context, kind: AlertKind, id: string): b
       return isUpdating(service) || isUpdatePaused(service);
     case 'job-failed':
       if (!service || service.stopped || service.cronStatus) return false;
-      return jobOutcome(tx, service).state !== 'succeeded';
+      return jobOutcome(tx, service).state !== 'succeeded' && !hasOutdatedRun(tx, service);
     case 'data-unavailable':
       return !!service && nextStartFinding(context, service)?.kind === 'volume-unavailable';
     case 'certificate-failed': {

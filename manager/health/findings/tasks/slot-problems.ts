@@ -9,6 +9,7 @@ import { failuresOf } from '../../../model/health/failures.ts';
 import { acceptsTasks } from '../../../model/nodes/nodes.ts';
 import { activeCanary } from '../../../model/services/canary.ts';
 import { isCompletedSlot, isCompletedTask } from '../../../model/services/completed.ts';
+import { isOld } from '../../../model/services/dirty.ts';
 import { latestIteration } from '../../../model/services/jobs.ts';
 import { slotKey } from '../../../model/services/slots.ts';
 import { isGlobal, isJob } from '../../../model/specs/modes.ts';
@@ -183,6 +184,17 @@ function stoppedProblem(
   const again = isJob(service)
     ? command('run-job', serviceRef(service).name)
     : operation('restart', service);
+  if (isJob(service) && !service.cronStatus && isOld(tx, service, task)) {
+    return {
+      kind: 'task-stopped',
+      severity: 'info',
+      task,
+      since: stateSince(task),
+      text: 'failed with a spec that has been rolled back',
+      details: [],
+      ...advise`To run the current spec: ${again}.`,
+    };
+  }
   const retry = service.stackStamp?.preStartOf
     ? 'The next deploy of the stack runs this step again.'
     : advise`To run it again: ${again}.`;

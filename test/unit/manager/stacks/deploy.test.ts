@@ -248,9 +248,10 @@ test('a deploy is refused while a manager would drop stacks', async (t) => {
 });
 
 /** As a Compose service with `restart: "no"` and the default update settings. */
-const neverRestarted = (image: string) =>
+const neverRestarted = (image: string, port = 0) =>
   service('once', {
     image,
+    port,
     task: { restart: { condition: RestartPolicy_RestartCondition.NONE } },
     spec: {
       update: {
@@ -270,10 +271,10 @@ test('a one-shot service can be changed, whether its last run succeeded or faile
   }
 });
 
-test('a task that exits with 0 in place of a running one fails the deploy', async (t) => {
+test('a task that exits with 0 in place of a server with a port fails the deploy', async (t) => {
   const bench = await StackBench.start(t);
-  await bench.deploy([neverRestarted('server')]);
-  await bench.deploy([neverRestarted('done')]);
+  await bench.deploy([neverRestarted('server', 8080)]);
+  await bench.deploy([neverRestarted('done', 8080)]);
   assert.match(await bench.state(), /^failed 2: .*rolled back/);
 });
 

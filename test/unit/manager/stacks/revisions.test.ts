@@ -58,6 +58,8 @@ test('a rollback restores pruned services and networks, removes added ones, and 
   assert.equal(await bench.state(), 'rolled-back 3');
   assert.deepEqual(bench.images.slice(before).sort(), ['old', 'web1']);
   assert.equal(bench.service('new'), undefined);
+  await bench.plane.control.runJob({ serviceId: bench.service('seed')?.id ?? '' });
+  await bench.until(() => bench.images.at(-1) === 'done-seed1');
   assert.deepEqual(
     await bench.deploy([...file(1), service('old', { networks: ['app_back'] })], {
       password: 'a',
