@@ -12,15 +12,17 @@ import {
   ServiceSpec,
   TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import type { StackEntry, StackService } from '../../../proto/gen/swarm/stacks.ts';
+import type { StackEntry, StackRevision, StackService } from '../../../proto/gen/swarm/stacks.ts';
 import { type JobOutcome, jobOutcome } from '../../model/services/jobs.ts';
 import { withoutCredentials } from '../../model/specs/sidecars.ts';
 import { containerOf, nameOf, registryOf, withContainer } from '../../model/specs/specs.ts';
+import { contentOf, findStack } from '../../model/specs/stack-content.ts';
 import {
   withoutPolicies,
   withoutProtection,
 } from '../../model/volumes/copies/declared-policies.ts';
 import { servicePolicy } from '../../model/volumes/local-volumes.ts';
+import { stackOf } from '../../store/index-keys.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { findByName } from './specs.ts';
 
@@ -36,6 +38,21 @@ export function preStartName(service: string, step: number): string {
 /** The name of the service that a job is a pre-start step or a one-off job of. */
 export function preStartOf({ stackStamp }: Service): string | undefined {
   return stackStamp?.preStartOf || undefined;
+}
+
+/** The job of a step that a rollback or a reverted file has withdrawn. It stays for its logs. */
+export function isWithdrawnStep(tx: ReadTx, job: Service): boolean {
+  const owner = preStartOf(job);
+  if (!owner || job.oneOff) return false;
+  const { revisions = [] } = findStack(tx, stackOf('service', job) ?? '') ?? {};
+  const hashIn = (revision: StackRevision | undefined) =>
+    contentOf(tx, revision).entries.find(({ service }) => nameOf(service?.spec) === owner)
+      ?.preStartHash;
+  // A job loses its hash once its service has been written.
+  const { preStartHash: stamped, revisionId } = job.stackStamp ?? {};
+  const own = stamped || hashIn(revisions.find(({ id }) => id === revisionId));
+  const wanted = hashIn(revisions.at(-1));
+  return wanted !== undefined && wanted !== own;
 }
 
 /** Changes when the steps have to run again: with their definition, or with the service's tasks. */

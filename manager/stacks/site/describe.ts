@@ -5,6 +5,7 @@ import { command } from '../../../common/remedies/commands.ts';
 import type { Remedy } from '../../../common/remedies/remedy.ts';
 import type { Service } from '../../../proto/gen/swarm/objects.ts';
 import type { SiteAnswer, Stack, StackRevision } from '../../../proto/gen/swarm/stacks.ts';
+import { isWithdrawnStep } from '../../admission/stack/pre-start.ts';
 import { failingDependencies } from '../../model/dependencies.ts';
 import { logsCommand } from '../../model/routes/request-failures.ts';
 import { completedSlots } from '../../model/services/completed.ts';
@@ -62,7 +63,7 @@ export function siteAdvice(tx: ReadTx, { service: routed }: Regression): string 
 export function migrationAdvice(tx: ReadTx, routed: Service): Advice {
   const stack = stackOf('service', routed);
   const reruns = (stack ? tx.find('service', { stack }) : []).flatMap((one): Remedy[] => {
-    if (one.cronStatus || one.oneOff || one.stopped) return [];
+    if (one.cronStatus || one.oneOff || one.stopped || isWithdrawnStep(tx, one)) return [];
     if (isJob(one)) return [command('run-job', nameOf(one.spec))];
     return completedSlots(one, tx.find('task', { serviceId: one.id })) > 0
       ? [operation('restart', one)]

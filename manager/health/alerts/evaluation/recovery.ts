@@ -3,6 +3,7 @@
 import type { AlertKind } from '../../../../common/api/health/alerts.ts';
 import { Stack_State as StackState } from '../../../../proto/gen/swarm/stacks.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { isWithdrawnStep } from '../../../admission/stack/pre-start.ts';
 import { isUpdatePaused, isUpdating } from '../../../model/releases/facts.ts';
 import { certificateStatus } from '../../../model/routes/certificates/status.ts';
 import { hasOutdatedRun, jobOutcome } from '../../../model/services/jobs.ts';
@@ -31,7 +32,11 @@ export function awaitsRecovery(context: Context, kind: AlertKind, id: string): b
       return isUpdating(service) || isUpdatePaused(service);
     case 'job-failed':
       if (!service || service.stopped || service.cronStatus) return false;
-      return jobOutcome(tx, service).state !== 'succeeded' && !hasOutdatedRun(tx, service);
+      return (
+        jobOutcome(tx, service).state !== 'succeeded' &&
+        !hasOutdatedRun(tx, service) &&
+        !isWithdrawnStep(tx, service)
+      );
     case 'data-unavailable':
       return !!service && nextStartFinding(context, service)?.kind === 'volume-unavailable';
     case 'certificate-failed': {

@@ -15,7 +15,6 @@ import { siteRoutes } from '../../../stacks/site/ask.ts';
 import type { Regression } from '../../../stacks/site/baseline.ts';
 import { regressionOf } from '../../../stacks/site/baseline.ts';
 import { answerText, migrationAdvice, regressionText } from '../../../stacks/site/describe.ts';
-import { stackOf } from '../../../store/index-keys.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { GRADES, probeName, rankOf } from '../../../workloads/response-checks/probe.ts';
 import type { Context } from '../context.ts';
@@ -86,7 +85,7 @@ export function answerFinding(
     summary: regression ? regressionText(regression) : answerText(answer),
     details,
     ...(details.length > 0
-      ? advise`Start with that service: see "swarmctl why ${stackOf('service', service)}".`
+      ? advise`Start or repair that service first.`
       : sentences(
           `See ${logsCommand(service)}.`,
           !answer.mayBeStarting && regression && migrationAdvice(tx, service),

@@ -5,6 +5,7 @@ import { command } from '../../../../common/remedies/commands.ts';
 import { SEED_CONFLICT_ADVICE } from '../../../../common/workloads/tasks/errors.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
 import { NodeState, TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { isWithdrawnStep } from '../../../admission/stack/pre-start.ts';
 import { failuresOf } from '../../../model/health/failures.ts';
 import { acceptsTasks } from '../../../model/nodes/nodes.ts';
 import { activeCanary } from '../../../model/services/canary.ts';
@@ -184,6 +185,17 @@ function stoppedProblem(
   const again = isJob(service)
     ? command('run-job', serviceRef(service).name)
     : operation('restart', service);
+  if (isWithdrawnStep(tx, service)) {
+    const text = `${problem.text}; the stack no longer has this version of the step`;
+    return {
+      ...problem,
+      kind: 'task-stopped',
+      severity: 'info',
+      text,
+      advice: '',
+      remedies: undefined,
+    };
+  }
   if (isJob(service) && !service.cronStatus && isOld(tx, service, task)) {
     return {
       kind: 'task-stopped',

@@ -49,7 +49,7 @@ async function start(t: TestContext, image = 'v1', startupMs = 0) {
           t.signal,
         ),
       ),
-    async why() {
+    async why(wanted = 'route-probe-failed') {
       const { answers } = await plane.during(
         plane.control.probeSite({
           serviceIds: [bench.service('web')?.id ?? ''],
@@ -62,7 +62,7 @@ async function start(t: TestContext, image = 'v1', startupMs = 0) {
         { type: 'stack', name: 'app' },
       );
       return findings
-        .filter(({ kind }) => kind === 'route-probe-failed')
+        .filter(({ kind }) => kind === wanted)
         .map((one) => [one.severity, one.summary, ...one.details, one.advice].join(' | '))
         .join();
     },
@@ -259,4 +259,20 @@ test('a broken route does not pass by becoming unreachable', async (t) => {
   bench.plane.sendProbe = async () => 'unreachable';
   await bench.settle();
   assert.match(await bench.state(), /^failed 2.*500/);
+});
+
+test('a pre-start step that was withdrawn is neither advised nor an error', async (t) => {
+  const bench = await start(t);
+  const migrating = (step: string) => [front(), service('api', { image: 'v1', preStart: [step] })];
+  await bench.deploy(migrating('done1'));
+  await bench.deploy(migrating('done2'));
+  bench.world.outage = () => 500;
+  assert.match(await bench.why(), /job run app_api-pre-start-1/);
+  await bench.rollback();
+  assert.doesNotMatch(await bench.why(), /job run/);
+  bench.world.outage = () => undefined;
+  await bench.deploy(migrating('crash'));
+  assert.match(await bench.why('job-failed'), /^error/);
+  await bench.deploy(migrating('done1'));
+  assert.equal(await bench.why('job-failed'), '');
 });
