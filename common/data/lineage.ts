@@ -91,6 +91,17 @@ export function withMeasured(lineage: Lineage, size: Parameters<typeof hasLostMo
   return { ...lineage, lastFull: lineage.snapshots, peak: NO_SIZE };
 }
 
+/**
+ * Scales the peak to a `copy` that allocates less than its `original`, since preallocated space
+ * becomes holes. A loss that the original already had stays detectable.
+ */
+export function withScaledPeak(lineage: Lineage, original: DataSize, copy: DataSize): Lineage {
+  const { peak } = lineage;
+  if (!peak || copy.bytes >= original.bytes || hasLostMost(original, peak)) return lineage;
+  const bytes = Math.floor(peak.bytes * (copy.bytes / original.bytes));
+  return { ...lineage, peak: { ...peak, bytes } };
+}
+
 /** After one more snapshot, which continues or begins the branch `branchId`. An export has no `size`. */
 export function withSnapshot(
   lineage: Lineage | undefined,

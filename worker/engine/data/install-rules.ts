@@ -10,6 +10,7 @@ import {
   reasonToKeep,
 } from '../../../common/data/lineage.ts';
 import {
+  type DataSize,
   type KeptCopy,
   type Lineage,
   KeptCopy_Reason as Reason,
@@ -28,6 +29,7 @@ export type CopySource =
       readonly kind: 'move';
       readonly stamp: VolumeStamp | undefined;
       readonly content: TargetContent;
+      readonly sourceSize?: DataSize | undefined;
     }
   /** With `sharesFiles`, the volume in the way is a discarded move that started from this copy. */
   | {

@@ -6,9 +6,10 @@ import { dirname } from 'node:path';
 import { STACK_LABEL } from '../../../common/api/stacks/stack.ts';
 import { conflict } from '../../../common/base/errors.ts';
 import { keptName } from '../../../common/data/backups/kept-name.ts';
-import { dataVersionOf, hasLostMost } from '../../../common/data/lineage.ts';
+import { dataVersionOf, hasLostMost, withScaledPeak } from '../../../common/data/lineage.ts';
 import { syncDirectory } from '../../../common/system/storage/atomic-file.ts';
 import {
+  type DataSize,
   type KeptCopy,
   KeptCopy_Reason as Reason,
   type VolumeStamp,
@@ -73,6 +74,8 @@ export async function checkInstallable(
  */
 export async function install(volumes: VolumeTable, copies: readonly StagedCopy[]): Promise<void> {
   for (const copy of copies) await checkInstallable(volumes, copy);
+  const measured: StagedCopy[] = [];
+  for (const copy of copies) measured.push({ ...copy, source: await measuredSource(copy) });
   for (const copy of copies) {
     const { name, keptAs, source, stack } = copy;
     const own = volumes.stamps.get(name);
@@ -88,7 +91,7 @@ export async function install(volumes: VolumeTable, copies: readonly StagedCopy[
     const path = volumes.inspect(name).mountpoint;
     await keep(volumes, { path, keptAs, kept, stack: stack ?? own?.origin?.stack });
   }
-  for (const copy of copies) await swapIn(volumes, copy);
+  for (const copy of measured) await swapIn(volumes, copy);
 }
 
 /**
@@ -146,11 +149,25 @@ async function isFuller(
   { name, dir, keptAs, source }: StagedCopy,
 ): Promise<boolean> {
   if (!keptAs || (source.kind === 'standby' && source.sharesFiles)) return false;
-  const { signal } = new AbortController();
-  const sizeOf = (path: string) => runOperation('summarize', { dir: path }, { signal });
   return hasLostMost(
     ...(await Promise.all([sizeOf(dataPath(dir)), sizeOf(volumes.inspect(name).mountpoint)])),
   );
+}
+
+/** The copy's source, with a peak that later sizes on this disk can be compared to. */
+async function measuredSource({ dir, source }: StagedCopy): Promise<CopySource> {
+  const before = source.kind === 'backup' ? source.lineage : source.stamp?.lineage;
+  const original = source.kind === 'move' ? source.sourceSize : before?.size;
+  if (!before || !original) return source;
+  // A failed measurement must not block a recovery: the old peak risks only a false warning.
+  const size = await sizeOf(dataPath(dir)).catch(() => original);
+  const lineage = withScaledPeak(before, original, size);
+  if (source.kind === 'backup') return { ...source, lineage };
+  return source.stamp ? { ...source, stamp: { ...source.stamp, lineage } } : source;
+}
+
+function sizeOf(dir: string): Promise<DataSize> {
+  return runOperation('summarize', { dir }, { signal: new AbortController().signal });
 }
 
 async function hasEntries(path: string): Promise<boolean> {

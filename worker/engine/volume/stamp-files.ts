@@ -55,7 +55,7 @@ const KERNEL_TYPES = Object.values({
   tracefs: 0x74726163,
 });
 
-const SIZE_SHAPE = optional(object<DataSize>({ files: number, bytes: number }));
+export const SIZE_SHAPE = optional(object<DataSize>({ files: number, bytes: number }));
 
 export const LINEAGE_SHAPE = optional(
   object<Lineage>({

@@ -9,14 +9,16 @@ import {
   string,
 } from '../../../../common/system/storage/shape.ts';
 import { StoredFormat } from '../../../../common/system/storage/stored-format.ts';
-import type { Lineage } from '../../../../proto/gen/swarm/volumes.ts';
-import { LINEAGE_SHAPE, STAMP_SHAPE } from '../../volume/stamp-files.ts';
+import type { DataSize, Lineage } from '../../../../proto/gen/swarm/volumes.ts';
+import { LINEAGE_SHAPE, SIZE_SHAPE, STAMP_SHAPE } from '../../volume/stamp-files.ts';
 import type { Origin } from './frames.ts';
 
 /** Where a copy of a volume came from and went to. It tells a superseded copy from unrelated data. */
 export interface Provenance extends Origin {
   /** Of the backup that was downloaded. */
   readonly lineage?: Lineage | undefined;
+  /** The size on the source's disk at the final pass. Absent if 0.4.0 received it. */
+  readonly sourceSize?: DataSize | undefined;
   /** The last final pass that read this copy, and the copy's fingerprint at that time. */
   readonly sent?: { readonly transfer: string; readonly fingerprint: string } | undefined;
 }
@@ -27,6 +29,7 @@ const FORMAT = new StoredFormat<Provenance>({
     stamp: optional(STAMP_SHAPE),
     transfers: listOf(string),
     lineage: LINEAGE_SHAPE,
+    sourceSize: SIZE_SHAPE,
     sent: optional(object({ transfer: string, fingerprint: string })),
   }),
 });

@@ -15,7 +15,7 @@ import type { StandbySuccessor } from '../install-rules.ts';
 import { VolumeBackups } from './backups.ts';
 import { EpochFence } from './epoch-fence.ts';
 import { interrupted } from './frames.ts';
-import { provenancePath, readProvenance, writeProvenance } from './provenance.ts';
+import { type Provenance, provenancePath, readProvenance, writeProvenance } from './provenance.ts';
 import { sendIndex } from './send-index.ts';
 import { checkSpace } from './space.ts';
 import { dataPath, indexPath } from './staged-index.ts';
@@ -66,6 +66,8 @@ export class VolumeTransfers {
   readonly #epochs = new EpochFence();
   /** By volume: the last source that was admitted. After a restart, a move does without the standby copy. */
   readonly #admitted = new Map<string, StandbySuccessor>();
+  /** Volumes whose next move does without the standby copy, since they may shrink at every shutdown. */
+  readonly #unseeded = new Set<string>();
 
   constructor(components: {
     readonly volumes: Volumes;
@@ -133,12 +135,15 @@ export class VolumeTransfers {
       checkReplaceable(ref.volume, this.#volumes.stamps.get(ref.volume), offer.stamp, content);
     }
     const successor = successorOf(ref, offer.stamp, offer);
-    if (this.#seeds.find(ref.volume, successor)) this.#admitted.set(ref.volume, successor);
+    const seed = this.#unseeded.has(ref.volume)
+      ? undefined
+      : this.#seeds.find(ref.volume, successor);
+    if (seed) this.#admitted.set(ref.volume, successor);
     else this.#admitted.delete(ref.volume);
     const dir = dataPath(this.#staging.pathOf(transferKey(ref.id)));
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
-      : this.#seeds.find(ref.volume, successor);
+      : seed;
     checkSpace(await statfs(dirname(this.#staging.dir)), `volume ${ref.volume}`, {
       bytes: offer.bytes - (staged?.bytes ?? 0),
       files: offer.files - (staged?.files ?? 0),
@@ -166,8 +171,12 @@ export class VolumeTransfers {
     await this.#withStaging(ref, io.signal, async (staging, signal) => {
       if (!(await machineFiles.exists(indexPath(staging)))) throw interrupted();
       await rm(provenancePath(staging), { force: true });
-      const { isFinal, origin } = await runOperation('receive', { staging }, { ...io, signal });
-      if (isFinal) await writeProvenance(staging, origin);
+      const { isFinal, origin, sourceSize } = await runOperation(
+        'receive',
+        { staging },
+        { ...io, signal },
+      );
+      if (isFinal) await writeProvenance(staging, { ...origin, sourceSize });
     });
   }
 
@@ -178,6 +187,7 @@ export class VolumeTransfers {
   async install(ref: TransferRef, signal: AbortSignal): Promise<void> {
     await this.#withStaging(ref, signal, async (staging, stop) => {
       if (!(await this.#isInstalled(ref))) await this.#swapIn(ref, staging, stop);
+      this.#unseeded.delete(ref.volume);
       await this.#staging.discard(transferKey(ref.id));
     });
   }
@@ -218,19 +228,19 @@ export class VolumeTransfers {
 
   async #swapIn(ref: TransferRef, staging: string, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
-    const { labels, stamp, transfers } = await readProvenance(staging);
+    const { labels, sourceSize, stamp, transfers } = await readProvenance(staging);
     const isFinal = transfers.at(-1) === id && (!ref.isStamped || stamp?.transfer === id);
     if (!isFinal || !(await machineFiles.exists(indexPath(staging)))) {
       const message = `no complete copy of volume ${volume} is staged`;
       throw new SwarmError('SWM_FAILED_PRECONDITION', message, { hint: 'Repeat the move.' });
     }
-    await this.#checkSeed(ref, staging, stamp, signal);
+    await this.#checkSeed(ref, staging, { sourceSize, stamp }, signal);
     const dir = this.#volumes.directoryOf(volume);
     await this.#volumes.whileUnused(volume, async () => {
       const content = await this.#contentOf(volume, transfers, signal);
       // Without an index, the replaced directory cannot pass for a staged copy after a crash.
       await rm(indexPath(dir), { force: true });
-      const source = { kind: 'move', stamp, content } as const;
+      const source = { kind: 'move', stamp, content, sourceSize } as const;
       const keptAs = ref.mayShrink ? '' : keptName(volume, id);
       await install(this.#volumes, [{ name: volume, dir: staging, labels, source, keptAs }]);
       await rm(indexPath(dir), { force: true });
@@ -241,12 +251,15 @@ export class VolumeTransfers {
   async #checkSeed(
     ref: TransferRef,
     staging: string,
-    stamp: VolumeStamp | undefined,
+    { sourceSize, stamp }: Pick<Provenance, 'sourceSize' | 'stamp'>,
     signal: AbortSignal,
   ): Promise<void> {
     if (!(await this.#seeds.isSeeded(ref.volume, staging))) return;
-    const size = await runOperation('summarize', { dir: dataPath(staging) }, { signal });
+    // The peak was measured on the source, whose preallocated space is holes here.
+    const size =
+      sourceSize ?? (await runOperation('summarize', { dir: dataPath(staging) }, { signal }));
     if (this.#seeds.find(ref.volume, successorOf(ref, stamp, size))) return;
+    this.#unseeded.add(ref.volume);
     throw conflict(
       `volume ${ref.volume} lost most of its files during the move, which would consume its standby copy`,
       'If that was meant, repeat the move: it then keeps that copy.',

@@ -10,11 +10,13 @@ import {
   type PassReport,
 } from '../frames.ts';
 import { indexPath, readIndex, writeIndex } from '../staged-index.ts';
+import type { TreeSize } from '../tree-summary.ts';
 import { Pass } from './pass.ts';
 
 export interface ReceivedPass {
   readonly isFinal: boolean;
   readonly origin: Origin;
+  readonly sourceSize: TreeSize;
 }
 
 /**
@@ -60,7 +62,7 @@ export async function* receiveChanges(
       pass.finish(isFinal);
       await writeIndex(staging, { rows, size: end.size });
     }
-    return { isFinal, origin: end.origin };
+    return { isFinal, origin: end.origin, sourceSize: end.size };
   } finally {
     pass.close();
   }
