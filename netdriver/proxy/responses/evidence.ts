@@ -53,10 +53,11 @@ export class Evidence {
     if (kind === 'refused') return;
     if (kind === 'not-found' && !this.#hasLostRoot(taskId, request)) return;
     if (kind === 'bad-request' && !this.#working.has(decode(request))) return;
-    if (kind === 'served') this.streak.succeed();
+    const family = () => familyOf(decode(request));
+    if (kind === 'served') this.streak.succeed(family);
     else
       this.streak.fail(
-        kind !== 'bad-request' && this.#families.has(familyOf(decode(request))),
+        kind !== 'bad-request' && this.#families.has(family()) ? family() : undefined,
         now,
       );
     const slice = this.#sliceAt(now);

@@ -63,7 +63,7 @@ export class RouteCondition {
     const { regressions, successes, failedAt } = this.evidence.streak;
     if (isDeploying && now - failedAt >= RECENT_MS) return true;
     if (!isDown || now - this.#deployingAt > IN_DEPLOY.afterMs) return false;
-    return this.#isEarly ? regressions === 0 : successes >= IN_DEPLOY.successes;
+    return regressions === 0 && (this.#isEarly || successes >= IN_DEPLOY.successes);
   }
 
   #end(): void {

@@ -172,3 +172,14 @@ test('an outage shows although each request has its own path, and one broken rec
     [],
   );
 });
+
+test('a static page does not end the outage that a deploy has caused', () => {
+  const traffic: Traffic = (second) => [
+    { status: second > 10 ? 500 : 200, path: '/api' },
+    ...(second === 20 ? [{ status: 200 }] : []),
+  ];
+  assert.deepEqual(
+    changes(60, traffic, undefined, (second) => second < 18),
+    ['down@14'],
+  );
+});
