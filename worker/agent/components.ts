@@ -16,7 +16,8 @@ export interface AgentComponents {
     NetDriverApi,
     | 'enableService'
     | 'listeners'
-    | 'openRequests' | 'hasPeers'
+    | 'openRequests'
+    | 'hasPeers'
     | 'setBackup'
     | 'disableService'
     | 'setStackNames'

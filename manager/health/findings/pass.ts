@@ -8,7 +8,7 @@ import type { Context, RaftView } from './context.ts';
 export interface DiagnoseComponents extends Pacing {
   readonly view: <T>(read: (tx: ReadTx) => T) => T;
   readonly raft: RaftView;
-readonly answers?: Context['answers'];
+  readonly answers?: Context['answers'];
 }
 
 /** One walk over the store. It computes the load of each node at most once. */

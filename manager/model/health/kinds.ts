@@ -140,7 +140,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'redirect-loop': spec,
   'route-errors': { ...application, ...alert('route-errors', 120) },
   'route-probe-failed': application,
-'route-not-loaded': spec,
+  'route-not-loaded': spec,
   'route-not-ready': { ...application, isTransient: true },
 
   'owner-undecided': spec,

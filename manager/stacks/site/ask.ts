@@ -16,11 +16,9 @@ import { requestFailures } from '../../model/routes/request-failures.ts';
 import { newResponseCheck } from '../../model/routes/response-check.ts';
 import { targetOfTask } from '../../model/routes/task-targets.ts';
 import { servingOf } from '../../model/serving.ts';
-import { subjectOf } from '../../workloads/response-checks/comparisons.ts';
-import type { Answer } from '../../workloads/response-checks/probe.ts';
 import type { ReadTx, Store } from '../../store/types.ts';
-import { probedRoutes } from '../../workloads/response-checks/comparisons.ts';
-import type { Ask, SendProbe, Subject } from '../../workloads/response-checks/probe.ts';
+import { probedRoutes, subjectOf } from '../../workloads/response-checks/comparisons.ts';
+import type { Answer, Ask, SendProbe, Subject } from '../../workloads/response-checks/probe.ts';
 import { GRADES, probe, probeName, rankOf } from '../../workloads/response-checks/probe.ts';
 
 export interface SiteComponents {

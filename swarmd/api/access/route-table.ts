@@ -98,7 +98,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'DELETE /nodes/{id}': ['admin', 'node.remove'],
 
   'GET /site': ['read', 'route.probe', { redact: 'site' }],
-'GET /stacks': ['read', 'stack.list', { redact: 'stack' }],
+  'GET /stacks': ['read', 'stack.list', { redact: 'stack' }],
   'GET /stacks/{id}': ['read', 'stack.inspect', { redact: 'stack' }],
   'GET /stacks/{id}/revisions': ['read', 'stack.history', { redact: 'revision' }],
   'GET /stacks/{id}/logs': ['logs', 'stack.logs'],

@@ -64,7 +64,11 @@ export class Site {
       namespace: () => '',
       onChange: () => () => {},
     });
-    this.#watch = new ResponseWatch({ tasks: this.#tasks, onFailingRoutes: () => {}, onReadmitted: () => {} });
+    this.#watch = new ResponseWatch({
+      tasks: this.#tasks,
+      onFailingRoutes: () => {},
+      onReadmitted: () => {},
+    });
     plane.sendProbe = async ({ address, port, path, protocol, headers }) => {
       // A task that was told to stop answers until it has.
       const task = plane.store
