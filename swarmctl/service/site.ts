@@ -23,6 +23,9 @@ export interface SiteScope {
   readonly clients?: boolean;
 }
 
+/** A route stays worse than it was. */
+export class SiteError extends CliError {}
+
 export interface SiteChange {
   /** Precedes ", but": what stays in effect after a failure. */
   readonly done: string;
@@ -78,7 +81,7 @@ export async function requireSite(
     last?.Routes.filter((route) => route.Change === 'worse' && isRequired(route)) ?? [];
   if (failed.length === 0) return last;
   const lines = new Set(failed.flatMap(({ Problem = [] }) => Problem));
-  throw new CliError(`${escapeLine(done)}, but ${[...lines].map(escapeLine).join('\n')}`);
+  throw new SiteError(`${escapeLine(done)}, but ${[...lines].map(escapeLine).join('\n')}`);
 }
 
 /** Undefined from Docker and older daemons, which answer 404, or 403 to a user who is no admin. */

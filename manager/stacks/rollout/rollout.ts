@@ -106,7 +106,8 @@ export class Rollout {
 
   async #checkSite(site: SiteStep): Promise<number> {
     const { store, clock } = this.#context;
-    const next = await site.advance();
+    await new TimeSlices(this.#context, 'stacks: rollout').run(this.tracker.refresh(store.draft()));
+    const next = await site.advance(this.tracker.failure !== undefined);
     if (!('inMs' in next)) return this.#end(next);
     const { doubt: siteDoubt } = next;
     if (siteDoubt)

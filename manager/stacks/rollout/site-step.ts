@@ -46,7 +46,8 @@ export class SiteStep {
     this.#check = new SiteCheck(components.clock);
   }
 
-  async advance(): Promise<RolloutEnd | Wait> {
+  /** Once a service has failed, a broken route is not merely starting. */
+  async advance(hasFailedService: boolean): Promise<RolloutEnd | Wait> {
     const { store, clock } = this.#components;
     const round = this.#round;
     if (!round && clock.monotonic() >= this.#nextAt) return store.view((tx) => this.#begin(tx));
@@ -54,7 +55,7 @@ export class SiteStep {
     this.#round = undefined;
     this.#nextAt = clock.monotonic() + SITE_ROUND_MS;
     const answers = this.#check.withUnasked(await round.answers);
-    return store.view((tx) => this.#judge(tx, withClientAnswers(tx, answers)));
+    return store.view((tx) => this.#judge(tx, withClientAnswers(tx, answers), hasFailedService));
   }
 
   #begin(tx: ReadTx): RolloutEnd | Wait {
@@ -81,13 +82,14 @@ export class SiteStep {
     return { inMs: POLL_MS };
   }
 
-  #judge(tx: ReadTx, answers: readonly SiteAnswer[]): RolloutEnd | Wait {
+  #judge(tx: ReadTx, answers: readonly SiteAnswer[], hasFailedService: boolean): RolloutEnd | Wait {
     const stack = this.#stack;
     if (stack.spec?.skipsResponseCheck) return { answers };
     const regressions = answers
       .flatMap((answer) => regressionOf(tx, answer) ?? [])
       .filter((one) => !this.#isOverruled(tx, one));
-    const state = this.#check.judge(regressions);
+    const state =
+      hasFailedService && regressions.length > 0 ? 'failed' : this.#check.judge(regressions);
     if (state === 'succeeded') {
       const starting = answers.find((answer) => this.#check.awaitsStart(tx, answer));
       return starting ? { inMs: SITE_ROUND_MS, doubt: answerText(starting) } : { answers };
@@ -100,7 +102,7 @@ export class SiteStep {
     return {
       failure: StackFailure.fromPartial({
         message,
-        advice: regressions[0] && siteAdvice(tx, regressions[0]),
+        advice: regressions[0] && siteAdvice(tx, stack, regressions[0]),
       }),
       isInherited,
     };

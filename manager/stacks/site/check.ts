@@ -19,6 +19,8 @@ const GOOD_ROUNDS = 3;
 const CLIENTS_TIMEOUT_MIN_MS = 15_000;
 /** A stopping task reports its peers within this time, and entry nodes what clients get after its end. */
 const REPORT_MS = 800;
+/** The last task of a VIP gets new connections until it has drained. */
+const DRAIN_MS = 10_000;
 /** A grace period may be hours long. */
 const OLD_TASKS_TIMEOUT_MS = 60_000;
 
@@ -43,9 +45,10 @@ export class SiteCheck {
     if (this.hasDoubts || this.#clock.monotonic() - this.#createdAt > OLD_TASKS_TIMEOUT_MS)
       return undefined;
     return tx.find('task', { stack }).find((task) => {
-      const isRecent =
-        Math.abs(this.#clock.now() - (task.meta?.updatedAt?.getTime() ?? 0)) < REPORT_MS;
-      const hasPeers = task.status?.container?.hasPeers;
+      const { hasPeers, anyPort, listening, ready } = task.status?.container ?? {};
+      const isPrunedServer = (anyPort || listening || ready) && !tx.get('service', task.serviceId);
+      const ageMs = Math.abs(this.#clock.now() - (task.meta?.updatedAt?.getTime() ?? 0));
+      const isRecent = ageMs < (isPrunedServer ? DRAIN_MS : REPORT_MS);
       if (hasEnded(task) || task.jobIteration) return hasPeers && isRecent;
       return isLingering(tx, task) && (isRunnable(task) || hasPeers || isRecent);
     });

@@ -47,12 +47,12 @@ export function failureText(tx: ReadTx, stack: Stack, regressions: readonly Regr
   ].join('; ');
 }
 
-export function siteAdvice(tx: ReadTx, { service: routed }: Regression): string {
+export function siteAdvice(tx: ReadTx, stack: Stack, { service: routed }: Regression): string {
   const service = remedySubject(routed);
   return [
     `See ${logsCommand(routed)}.`,
     `If the site needs longer to start, ${wording({ action: 'raise', setting: 'response-timeout', service })}.`,
-    migrationAdvice(tx, routed).advice,
+    changedKeys(tx, stack).length === 0 && migrationAdvice(tx, routed).advice,
     `If that answer is intended, ${wording({ action: 'skip-response-check', service })}.`,
   ]
     .filter(Boolean)

@@ -49,6 +49,7 @@ export class RouteCondition {
       if (this.#isEarly || exceeds(certain, DOWN, now)) this.#begin(certain, true, now);
       else if (!this.state && exceeds(periods, DEGRADED, now)) this.#begin(periods, false, now);
     }
+    if (this.state) this.#followResponse(this.state, periods);
     if (this.state) this.#ease(this.state, periods, now);
   }
 
@@ -64,6 +65,17 @@ export class RouteCondition {
     if (isDeploying && now - failedAt >= RECENT_MS) return true;
     if (!isDown || now - this.#deployingAt > IN_DEPLOY.afterMs) return false;
     return regressions === 0 && (this.#isEarly || successes >= IN_DEPLOY.successes);
+  }
+
+  /** Only once the reported response has ceased, since each change is a Raft write. */
+  #followResponse(state: State, periods: readonly Period[]): void {
+    const failed = periods
+      .slice(-2)
+      .flatMap(({ flows }) => flows)
+      .filter((flow) => flow.failed > 0);
+    const response = failed.at(-1)?.response;
+    if (response && !failed.some((flow) => flow.response === state.response))
+      this.state = { ...state, response };
   }
 
   #end(): void {

@@ -21,7 +21,7 @@ import { CANARY_POLL_MS } from '../../service/progress/canary-watch.ts';
 import { warnOfCutRequests } from '../../service/progress/cut-requests.ts';
 import { checkServing } from '../../service/progress/serving.ts';
 import { untilLoaded, waitForRoutes } from '../../service/route-wait.ts';
-import { requireSite } from '../../service/site.ts';
+import { requireSite, SiteError } from '../../service/site.ts';
 import { revisionsOf, stackFilter, stackPath } from '../api.ts';
 import { awaitRollback, examine, type Failure, failureLines } from '../failure-report.ts';
 import { progressLines } from '../progress-lines.ts';
@@ -37,6 +37,7 @@ export interface ApplyFlags {
   /** The deploy of `stack run`, which may be about to repair the site. */
   readonly isOnDemand?: boolean;
   readonly skipResponseCheck?: boolean;
+  readonly rollbackOnFailure?: boolean;
   /** Seconds. */
   readonly timeout?: number;
 }
@@ -97,7 +98,8 @@ export async function followPlan(
     if (Changes.length > 0) say(`The managers are applying revision ${Revision}.`);
     return;
   }
-  await followRevision(context, name, Revision, flags);
+  const rollbackOnFailure = Boolean(flags.rollbackOnFailure) && Changes.length > 0;
+  await followRevision(context, name, Revision, { ...flags, rollbackOnFailure });
 }
 
 /** Follows a rollout to its end, or until it awaits the promotion of a canary. */
@@ -132,7 +134,9 @@ export async function followRevision(
     // With few clients, an entry node may report just after the site check.
     onFailingRequests: async () => {
       if (stack?.State === 'deployed' && !flags.isOnDemand && !flags.skipResponseCheck)
-        await confirm(`revision ${revision} is deployed`, true);
+        await confirm(`revision ${revision} is deployed`, true).catch((error: unknown) =>
+          failLate(context, stack, error, flags),
+        );
     },
     filters: [`stack=${name}`],
     outcome: 'The stack stays deployed.',
@@ -148,6 +152,25 @@ export async function followRevision(
   const outcome =
     stack && !flags.isOnDemand ? await reportVerdict(context, stack, shown) : 'deployed';
   say(`Stack ${name} is ${outcome} at revision ${revision}.`);
+}
+
+/** The managers have passed the revision, so the rollback is up to the client. */
+async function failLate(
+  context: Context,
+  { Name, Revision }: StackObject,
+  error: unknown,
+  flags: ApplyFlags,
+): Promise<never> {
+  if (!(error instanceof SiteError) || !flags.rollbackOnFailure) throw error;
+  context.err.write(`${error.message}\n`);
+  const body: StackApplyOptions = { BaseRevision: Revision };
+  await followPlan(
+    context,
+    Name,
+    await context.api.post<StackPlan>(stackPath(Name, 'rollback'), { body }),
+    flags,
+  );
+  throw new CliError(`\nRevision ${Revision} of stack ${Name} failed, and was rolled back.`);
 }
 
 /** Resolves with the stack, unless a later revision has replaced this one. */

@@ -10,7 +10,7 @@ import { backendsOf } from '../../../model/routes/backends.ts';
 import type { ServiceRoute } from '../../../model/routes/hosts.ts';
 import { logsCommand } from '../../../model/routes/request-failures.ts';
 import { servingOf } from '../../../model/serving.ts';
-import { remedySubject } from '../../../model/specs/remedy-subject.ts';
+import { operation, remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { siteRoutes } from '../../../stacks/site/ask.ts';
 import type { Regression } from '../../../stacks/site/baseline.ts';
 import { regressionOf } from '../../../stacks/site/baseline.ts';
@@ -88,7 +88,10 @@ export function answerFinding(
       ? advise`Start or repair that service first.`
       : sentences(
           `See ${logsCommand(service)}.`,
-          !answer.mayBeStarting && regression && migrationAdvice(tx, service),
+          regression &&
+            (answer.mayBeStarting
+              ? advise`If it still uses the address of a service that was created anew, ${operation('restart', service)}.`
+              : migrationAdvice(tx, service)),
           elsewhere,
         )),
   };

@@ -205,6 +205,34 @@ test('"healthy" is printed only if why says so', async () => {
   assert.match(stderr, /WARNING: service app_web: route a.test answers 500/);
 });
 
+test('an outage that entry nodes report after the rollout fails it, and is rolled back', async () => {
+  const Routes = [{ Name: 'a.test', Change: 'worse', Problem: ['requests get 500'] }];
+  let isBroken = true;
+  serveWatches([jsonLines(status('deployed')), jsonLines(status('rolled-back', 2))], {
+    'POST /stacks/app/deploy': {
+      json: {
+        ...PLAN,
+        Changes: [{ Kind: 'service', Name: 'app_web', Action: 'update', Fields: [] }],
+      },
+    },
+    'GET /routes': () => ({
+      json: isBroken ? [{ Name: 'a.test', State: 'failing', RequestsFail: true }] : [],
+    }),
+    'GET /site': ({ query }) => ({
+      json: isBroken
+        ? { State: query['wait'] === 'true' ? 'failed' : 'pending', Routes }
+        : { State: 'succeeded', Routes: [] },
+    }),
+    'POST /stacks/app/rollback': () => {
+      isBroken = false;
+      return { json: { ...PLAN, Revision: 2 } };
+    },
+  });
+  const { code, stderr } = await deploy('--rollback-on-failure');
+  assert.deepEqual([code, isBroken], [1, false]);
+  assert.match(stderr, /requests get 500.*Revision 1 of stack app failed, and was rolled back/s);
+});
+
 test('a later revision does not decide the exit code', async () => {
   for (const [State, code] of [
     ['deployed', 0],

@@ -183,3 +183,10 @@ test('a static page does not end the outage that a deploy has caused', () => {
     ['down@14'],
   );
 });
+
+test('a report follows the response, once the earlier one has ceased', () => {
+  assert.deepEqual(states(changes(90, (second) => [{ status: second < 40 ? 503 : 502 }])), [
+    'down',
+    'down',
+  ]);
+});
