@@ -45,6 +45,13 @@ async function install(hosts: readonly string[], release?: string): Promise<void
   }
 }
 
+/** With start-first, the last old task drains after its update has completed. */
+function untilOnly(release: string | undefined): Promise<void> {
+  const expected = lab.hosts.map((host) => `${host}: ${release}`);
+  const script = '[ $RELEASE ] || RELEASE=v1; echo $RELEASE';
+  return converges(async () => assert.deepEqual(await inTasks(lab, 'web', script), expected));
+}
+
 async function assertReturnsInPlace(hosts: readonly string[]): Promise<void> {
   const containers = await runningContainers(lab);
   await install(hosts);
@@ -63,6 +70,7 @@ describe(`to ${LAST_RELEASE.version}`, { skip: noLab ?? noHistory(LAST_RELEASE.c
   test('an update raises no level, and each release rolls back what the other wrote', async () => {
     await install(lab.hosts);
     await lab.swarmctl(FIRST, 'service', 'update', ...QUICK, '--env-add', 'RELEASE=v2', 'web');
+    await untilOnly('v2');
     for (const [programs, restored] of [
       [checkout, 'v1'],
       [undefined, 'v2'],
@@ -72,13 +80,7 @@ describe(`to ${LAST_RELEASE.version}`, { skip: noLab ?? noHistory(LAST_RELEASE.c
       await assertWorkloadServes(lab);
       assert.deepEqual(await runningContainers(lab), containers);
       await lab.swarmctl(FIRST, 'service', 'rollback', 'web');
-      const expected = lab.hosts.map((host) => `${host}: ${restored}`);
-      await converges(async () =>
-        assert.deepEqual(
-          await inTasks(lab, 'web', '[ $RELEASE ] || RELEASE=v1; echo $RELEASE'),
-          expected,
-        ),
-      );
+      await untilOnly(restored);
     }
   });
 });
