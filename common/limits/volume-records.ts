@@ -26,6 +26,10 @@ export const VOLUME_RECORD_LIMITS = {
     unit: 'bytes',
   },
   users: { subject: "slots that a volume's stamp lists; unpinned ones are dropped first", max: 32 },
+  writerNames: {
+    subject: "writers' host names that a volume stores; others follow from the service's name",
+    max: 6,
+  },
   slotVolumes: { subject: "volumes of a service's image that a stack keeps", max: 32 },
   addedMounts: {
     subject: 'named volumes that a deployer with a list of stacks adds to a service at once',

@@ -226,6 +226,13 @@ export class Engine implements EngineApi {
     return this.#parts.networking.setAllowLists(this.#entry(ref), allowLists);
   }
 
+  async setHostname(ref: string, Hostname: string): Promise<void> {
+    const entry = this.#entry(ref);
+    await entry.lock.run(() =>
+      this.#parts.table.note(entry, { config: { ...entry.record.config, Hostname } }),
+    );
+  }
+
   async setCanary(ref: string, canary: CanaryTask | undefined): Promise<void> {
     return this.#parts.networking.setCanary(this.#entry(ref), canary);
   }

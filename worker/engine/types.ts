@@ -331,6 +331,8 @@ export interface EngineApi {
   admitTraffic(ref: string): Promise<void>;
   /** Sets the allow lists of a task's ports, also while it runs, and stores its current grants with them. */
   setAllowLists(ref: string, allowLists: AllowLists): Promise<void>;
+  /** For a container that has not started yet. */
+  setHostname(ref: string, hostname: string): Promise<void>;
   /** Sets or clears a task's canary mark, also while it runs. */
   setCanary(ref: string, canary: CanaryTask | undefined): Promise<void>;
   /** The part of a stop before the signal: holds service traffic, and waits `timeout` seconds for requests. */

@@ -13,6 +13,7 @@ import { withReason } from '../../engine/failure-reason.ts';
 import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
 import { checkActive } from '../../engine/volume/stamp-rules.ts';
 import { TemporaryError } from '../controller.ts';
+import { TaskHostnames } from './hostnames/task-hostnames.ts';
 import {
   ownerOf,
   predatesSlotVolumes,
@@ -41,6 +42,7 @@ export interface TaskVolumesComponents {
 /** Lets tasks start only with the data that they were placed at, and records their use of it. */
 export class TaskVolumes {
   readonly #components: TaskVolumesComponents;
+  readonly #hostnames: TaskHostnames;
   /** By container: the end of a start in progress. */
   readonly #starting = new Map<string, Promise<unknown>>();
   /** By ID: the pinned tasks that the last run stored and did not start. */
@@ -48,6 +50,10 @@ export class TaskVolumes {
 
   constructor(components: TaskVolumesComponents) {
     this.#components = components;
+    this.#hostnames = new TaskHostnames({
+      ...components,
+      wantedTask: (id) => [components.assignedTask(id)].find(isWanted),
+    });
   }
 
   get #stamps() {
@@ -116,7 +122,8 @@ export class TaskVolumes {
   ): Promise<void> {
     this.#checkUnstarted(task.id);
     const uses = usesOf(task, container);
-    if (uses.length === 0 && container.mounts.length === 0) return void (await start());
+    if (uses.length === 0 && container.mounts.length === 0 && !task.spec?.sidecars)
+      return void (await start());
     await this.#check(task, signal);
     await this.#stampAll(task, container);
     const { volumes = [], keepsImageVolumes } = task.volumePlacement ?? {};
@@ -130,7 +137,10 @@ export class TaskVolumes {
     }
     if (await this.#awaitWriters(task, container, signal)) await this.#check(task, signal);
     signal.throwIfAborted();
-    const started = this.#stamps.whileStarting(uses, start);
+    const started = this.#stamps.whileStarting(uses, async () => {
+      await this.#hostnames.assign(task, container);
+      return start();
+    });
     const ended = () => this.#starting.delete(container.id);
     this.#starting.set(container.id, started.then(ended, ended));
     await started;
@@ -151,7 +161,9 @@ export class TaskVolumes {
       if (!task || container.state.status === 'created') continue;
       this.#unstarted.delete(task.id);
       await this.record(task, container);
-      if (isWanted(task) || hasProcess(container)) await this.#keepAnonymous(task, container);
+      const isCurrent = isWanted(task) || hasProcess(container);
+      if (isCurrent) await this.#keepAnonymous(task, container);
+      this.#hostnames.adopt(task, container, isCurrent);
     }
   }
 

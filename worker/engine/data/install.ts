@@ -19,6 +19,7 @@ import { HeldFile, unlessMissing } from '../../runtime/system/held-file.ts';
 import { removeTree } from '../files/tree/remove-tree.ts';
 import { checkVolumeName } from '../names.ts';
 import type { DeleteReason, VolumeInfo, VolumeTable } from '../volume/types.ts';
+import { inheritWriterNames } from '../volume/writer-names.ts';
 import type { CopySource } from './install-rules.ts';
 import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';
 import { dataPath } from './transfer/staged-index.ts';
@@ -74,6 +75,8 @@ export async function checkInstallable(
  */
 export async function install(volumes: VolumeTable, copies: readonly StagedCopy[]): Promise<void> {
   for (const copy of copies) await checkInstallable(volumes, copy);
+  for (const { name, dir } of copies)
+    inheritWriterNames(dataPath(dir), dataPath(volumes.directoryOf(name)));
   const measured: StagedCopy[] = [];
   for (const copy of copies) measured.push({ ...copy, source: await measuredSource(copy) });
   for (const copy of copies) {

@@ -18,6 +18,15 @@ export interface VolumeInfo {
   readonly options: Readonly<Record<string, string>>;
 }
 
+/** The host name of one writer of a volume. The other fields are digests, since xattr space is scarce. */
+export interface WriterName {
+  /** Of the service's name and the slot's number. */
+  readonly slot: string;
+  /** Of the command and the slot's number: the same after a rename, or in another stack. */
+  readonly program: string;
+  readonly hostname: string;
+}
+
 /** A user named the volume or its container; its stamp shows that nothing needs it; or another copy has its files. */
 export type DeleteReason = 'named' | 'unused' | 'replaced';
 
@@ -39,6 +48,9 @@ export interface VolumesApi {
   rename(from: string, to: Pick<VolumeInfo, 'name' | 'labels'>): Promise<void>;
   /** For a volume whose directory is gone: makes it empty and provisional, with a new data ID. */
   recreate(name: string): Promise<void>;
+  /** Of a volume or a bind source. A remote one has none, and stores none. */
+  writerNames(name: string): readonly WriterName[];
+  setWriterNames(name: string, names: readonly WriterName[]): void;
   list(): readonly VolumeInfo[];
   inspect(name: string): VolumeInfo;
   remove(name: string, force: boolean, reason?: DeleteReason): Promise<void>;

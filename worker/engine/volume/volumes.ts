@@ -10,6 +10,7 @@ import { newHexId } from '../../../common/base/ids.ts';
 import type { Random } from '../../../common/base/random.ts';
 import { errorCode } from '../../../common/base/system-errors.ts';
 import { originFrom } from '../../../common/data/volume-origin.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import { syncDirectory } from '../../../common/system/storage/atomic-file.ts';
 import type { VolumeOrigin, VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
@@ -29,7 +30,8 @@ import { StampFiles } from './stamp-files.ts';
 import type { StampEntry } from './stamp-rules.ts';
 import { checkActive } from './stamp-rules.ts';
 import { StampTable } from './stamp-table.ts';
-import type { DeleteReason, VolumeTable } from './types.ts';
+import type { DeleteReason, VolumeTable, WriterName } from './types.ts';
+import { readWriterNames, storeWriterNames } from './writer-names.ts';
 
 /** Set on anonymous volumes; by default, prune removes only these. */
 const ANONYMOUS_LABEL = 'com.docker.volume.anonymous';
@@ -149,6 +151,16 @@ export class Volumes implements VolumeTable {
 
   recreate(name: string): Promise<void> {
     return this.#components.recreateMissing(this, name);
+  }
+
+  writerNames(name: string): readonly WriterName[] {
+    const root = this.#localRoot(name);
+    return root ? readWriterNames(root) : [];
+  }
+
+  setWriterNames(name: string, names: readonly WriterName[]): void {
+    const root = this.#localRoot(name);
+    if (root) storeWriterNames(root, names);
   }
 
   list(): readonly VolumeInfo[] {
@@ -366,6 +378,14 @@ export class Volumes implements VolumeTable {
   sourceOf({ image, source, type }: Pick<MountPoint, 'image' | 'source' | 'type'>): Source {
     if (image) return { path: source, base: image.root, isSubpath: true };
     return { ...this.#locate(source), isSubpath: type === 'volume' };
+  }
+
+  /** A directory that stays with the data, and cannot hang. A device covers `_data` only while it is in use. */
+  #localRoot(name: string): string | undefined {
+    const volume = isBindName(name) ? undefined : this.inspect(name);
+    if (volume && Object.keys(volume.options).length > 0) return this.directoryOf(name);
+    const path = volume?.mountpoint ?? name;
+    return new RemoteMounts().along(path) ? undefined : path;
   }
 
   #addMount(name: string, user: string): void {

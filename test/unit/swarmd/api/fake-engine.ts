@@ -121,6 +121,8 @@ export class FakeEngine implements EngineApi {
 
   async admitTraffic(): Promise<void> {}
 
+  async setHostname(): Promise<void> {}
+
   async setCanary(): Promise<void> {}
   async setAllowLists(): Promise<void> {}
 

@@ -208,6 +208,12 @@ export class FakeVolumes implements VolumesApi {
     return volume;
   }
 
+  writerNames() {
+    return [];
+  }
+
+  setWriterNames(): void {}
+
   async isBlank(name: string): Promise<boolean> {
     return this.users(name).length === 0;
   }

@@ -86,6 +86,8 @@ export class FakeEngine {
       admitTraffic: async (id) => void this.calls.push(`admit ${this.#get(id).config.Image}`),
       setAllowLists: async (id, allowLists) =>
         void this.containers.set(id, { ...this.#get(id), allowLists }),
+      setHostname: async (id, Hostname) =>
+        void Object.assign(this.#get(id), { config: { ...this.#get(id).config, Hostname } }),
       setCanary: async (id, canary) => void this.containers.set(id, { ...this.#get(id), canary }),
       drain: async (id) => void this.calls.push(`drain ${this.#get(id).config.Image}`),
       runHooks: (id, { phase }) => {

@@ -13,6 +13,7 @@ import {
   StampTable,
   type Swap,
 } from '../../../../worker/engine/volume/stamp-table.ts';
+import type { WriterName } from '../../../../worker/engine/volume/types.ts';
 
 type Containers = () => Iterable<{ readonly id: string; mounts: readonly MountPoint[] }>;
 
@@ -22,6 +23,7 @@ export class FakeVolumes implements VolumesApi {
   readonly contents = new Map<string, string[]>();
   readonly remoteBinds = new Set<string>();
   readonly stored = new Map<string, StampEntry>();
+  readonly names = new Map<string, readonly WriterName[]>();
   stamps: StampTable;
   writeError: Error | undefined;
   readonly #volumes = new Map<string, VolumeInfo>();
@@ -128,6 +130,15 @@ export class FakeVolumes implements VolumesApi {
     return this.stamps.reported(name);
   }
 
+  writerNames(name: string) {
+    return this.names.get(name) ?? [];
+  }
+
+  setWriterNames(name: string, names: readonly WriterName[]): void {
+    if (this.writeError) throw this.writeError;
+    this.names.set(name, names);
+  }
+
   list(): VolumeInfo[] {
     return [...this.#volumes.values()];
   }
@@ -143,6 +154,7 @@ export class FakeVolumes implements VolumesApi {
     if (this.users(name).length > 0) throw new SwarmError('SWM_CONFLICT', 'volume is in use');
     this.#volumes.delete(name);
     this.contents.delete(name);
+    this.names.delete(name);
     await this.stamps.remove(name);
   }
 
