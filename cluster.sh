@@ -15,7 +15,8 @@
 #   ./cluster.sh exec HOST COMMAND...           run a command on a host, with swarmctl on its PATH
 #   ./cluster.sh env HOST                       print the exports that point docker and swarmctl at a host
 #   ./cluster.sh load IMAGE[:TAG]...            give the managers stand-ins for public images, made of
-#                                               Debian's packages: busybox, postgres, redis
+#                                               Debian's packages: busybox, mariadb, postgres, rabbitmq,
+#                                               redis, wordpress
 #   ./cluster.sh logs HOST [-f]                 print the log of its swarmd
 #   ./cluster.sh add manager|worker [--bare]    add a host
 #   ./cluster.sh kill HOST                      send SIGKILL to its swarmd; containers keep running

@@ -27,6 +27,9 @@ export interface ImageRecipe {
   readonly path?: string;
   readonly env?: readonly string[];
   readonly exposedPorts?: readonly string[];
+  readonly volumes?: readonly string[];
+  readonly user?: string;
+  readonly workingDir?: string;
   readonly labels?: Readonly<Record<string, string>>;
 }
 
@@ -107,12 +110,18 @@ function imageConfig(recipe: ImageRecipe, diffId: string): Buffer {
         StopSignal: recipe.stopSignal,
         Env: [`PATH=${recipe.path ? `${PATH}:${recipe.path}` : PATH}`, ...(recipe.env ?? [])],
         Labels: recipe.labels ?? {},
-        ...(recipe.exposedPorts
-          ? { ExposedPorts: Object.fromEntries(recipe.exposedPorts.map((port) => [port, {}])) }
-          : {}),
+        ExposedPorts: setOf(recipe.exposedPorts),
+        Volumes: setOf(recipe.volumes),
+        User: recipe.user,
+        WorkingDir: recipe.workingDir,
       },
       rootfs: { type: 'layers', diff_ids: [diffId] },
       history: [{ created: '2026-01-01T00:00:00Z', created_by: 'busybox-static' }],
     }),
   );
+}
+
+/** An image's config writes a set as an object with empty values. */
+function setOf(keys: readonly string[] | undefined): Record<string, object> | undefined {
+  return keys && Object.fromEntries(keys.map((key) => [key, {}]));
 }

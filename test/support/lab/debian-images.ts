@@ -7,29 +7,21 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import {
-  type BuiltImage,
-  buildBusyboxImage,
-  type ImageRecipe,
-  withArchive,
-} from './busybox-image.ts';
-import { POSTGRES_ENTRYPOINT } from './postgres-entrypoint.ts';
+import { type BuiltImage, buildBusyboxImage, digestOf, withArchive } from './busybox-image.ts';
+import { MARIADB } from './recipes/mariadb.ts';
+import { NEXTJS } from './recipes/nextjs.ts';
+import { POSTGRES } from './recipes/postgres.ts';
+import { RABBITMQ } from './recipes/rabbitmq.ts';
+import { type DebianRecipe, TRIPLET } from './recipes/recipe.ts';
+import { WORDPRESS } from './recipes/wordpress.ts';
 
 const CACHE = '/var/tmp/swarm-debian-images';
 const SUITE_SCRIPT = fileURLToPath(new URL('../debian-suite.sh', import.meta.url));
 const UNUSED = ['./usr/share/doc', './usr/share/locale', './usr/share/man', '*/lib/bitcode'];
-const TRIPLET = `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
-const POSTGRES_BIN = 'usr/lib/postgresql/15/bin';
-
-interface DebianRecipe extends ImageRecipe {
-  /** Libraries that are not listed here come from this machine. */
-  readonly packages: readonly string[];
-  /** The programs whose shared libraries the image needs. */
-  readonly programs: readonly string[];
-}
 
 /** Real servers for labs, which have no registry to pull them from: busybox plus Debian's packages. */
 const RECIPES = {
@@ -38,34 +30,11 @@ const RECIPES = {
     programs: ['usr/bin/redis-check-rdb', 'usr/bin/redis-cli'],
     cmd: ['redis-server'],
   },
-  postgres: {
-    packages: [
-      'postgresql-15',
-      'postgresql-client-15',
-      'libpq5',
-      'libicu72',
-      'libxml2',
-      'libldap-2.5-0',
-      'libsasl2-2',
-      'tzdata',
-    ],
-    programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${POSTGRES_BIN}/${name}`),
-    files: {
-      'bin/docker-entrypoint.sh': POSTGRES_ENTRYPOINT,
-      'etc/passwd': [
-        'root:x:0:0::/root:/bin/sh',
-        'postgres:x:999:999::/var/lib/postgresql:/bin/sh',
-        'nobody:x:65534:65534::/:/bin/false\n',
-      ].join('\n'),
-      'etc/group': 'root:x:0:\npostgres:x:999:\nnogroup:x:65534:\n',
-    },
-    entrypoint: ['docker-entrypoint.sh'],
-    cmd: ['postgres'],
-    stopSignal: 'SIGINT',
-    path: `/${POSTGRES_BIN}`,
-    env: ['PGDATA=/var/lib/postgresql/data'],
-    exposedPorts: ['5432/tcp'],
-  },
+  postgres: POSTGRES,
+  mariadb: MARIADB,
+  rabbitmq: RABBITMQ,
+  wordpress: WORDPRESS,
+  nextjs: NEXTJS,
   django: {
     packages: [
       ...['python3-minimal', 'python3.11-minimal', 'libpython3.11-minimal', 'libpython3.11-stdlib'],
@@ -92,12 +61,18 @@ export const isDebianImage = (name: string): name is DebianImage => DEBIAN_IMAGE
 
 /** Downloads the image's packages unless they are cached. A lab's namespaces cannot, so call this first. */
 export function fetchDebianImage(name: DebianImage): string {
-  const archive = join(CACHE, `${name}.tar`);
+  const { packages, programs, sources = {}, build }: DebianRecipe = RECIPES[name];
+  const inputs = digestOf(Buffer.from(JSON.stringify([packages, programs, sources, build])));
+  const archive = join(CACHE, `${name}-${inputs.slice(-12)}.tar`);
   if (existsSync(archive)) return archive;
-  const { packages, programs } = RECIPES[name];
   const root = join(CACHE, `${name}.${process.pid}`);
   try {
     execFileSync(SUITE_SCRIPT, ['bookworm', 'unpack', root, ...packages]);
+    for (const [path, text] of Object.entries(sources)) {
+      mkdirSync(dirname(join(root, path)), { recursive: true });
+      writeFileSync(join(root, path), text);
+    }
+    if (build) execFileSync('bash', ['-ec', build], { cwd: root, encoding: 'utf8' });
     addLibraries(root, programs);
     const excludes = UNUSED.map((pattern) => `--exclude=${pattern}`);
     // Without the top-level directories: the busybox layer has them, and buildah refuses duplicates.
@@ -122,7 +97,7 @@ function addLibraries(root: string, programs: readonly string[]): void {
     'ldd',
     programs.map((program) => join(root, program)),
     {
-      env: { ...process.env, LD_LIBRARY_PATH: libraries },
+      env: { ...process.env, LD_LIBRARY_PATH: `${libraries}:${join(root, 'lib', TRIPLET)}` },
       encoding: 'utf8',
     },
   );

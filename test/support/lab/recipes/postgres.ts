@@ -1,8 +1,12 @@
+import { accountFiles, type DebianRecipe } from './recipe.ts';
+
+const BIN = 'usr/lib/postgresql/15/bin';
+
 /**
  * The lab's stand-in for the entrypoint of the public `postgres` image. It honours PGDATA, POSTGRES_USER,
  * POSTGRES_DB, POSTGRES_PASSWORD and POSTGRES_PASSWORD_FILE, and runs any other command as it is.
  */
-export const POSTGRES_ENTRYPOINT = `#!/bin/sh
+const ENTRYPOINT = `#!/bin/sh
 set -e
 [ "$1" = postgres ] || exec "$@"
 [ -z "$POSTGRES_PASSWORD_FILE" ] || POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE")
@@ -25,3 +29,27 @@ if [ ! -s "$PGDATA/PG_VERSION" ]; then
 fi
 exec su postgres -c 'PATH=$0; exec "$@"' -- "$PATH" "$@"
 `;
+
+export const POSTGRES: DebianRecipe = {
+  packages: [
+    'postgresql-15',
+    'postgresql-client-15',
+    'libpq5',
+    'libicu72',
+    'libxml2',
+    'libldap-2.5-0',
+    'libsasl2-2',
+    'tzdata',
+  ],
+  programs: ['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${BIN}/${name}`),
+  files: {
+    'bin/docker-entrypoint.sh': ENTRYPOINT,
+    ...accountFiles('postgres', 999, '/var/lib/postgresql'),
+  },
+  entrypoint: ['docker-entrypoint.sh'],
+  cmd: ['postgres'],
+  stopSignal: 'SIGINT',
+  path: `/${BIN}`,
+  env: ['PGDATA=/var/lib/postgresql/data'],
+  exposedPorts: ['5432/tcp'],
+};
