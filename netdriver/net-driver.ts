@@ -7,7 +7,7 @@ import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
-import type { InterfaceAddress } from '../proto/gen/swarm/types.ts';
+import type { InterfaceAddress, PartialPort } from '../proto/gen/swarm/types.ts';
 import { meshNetwork, numberOf } from './base/dual-stack.ts';
 import { newerGrant } from './base/newer-grant.ts';
 import type {
@@ -39,6 +39,7 @@ import type { EntryProxy, WakeSignals } from './proxy/types.ts';
 import { RESOLVER_ADDRESS } from './resolver/resolv-conf.ts';
 import { hasPeers, openRequests, requestsFinished } from './sandbox/drain.ts';
 import { endpointsOf, networksIn } from './sandbox/endpoint-records.ts';
+import { partialPortOf } from './sandbox/partial-port.ts';
 import { Sandbox, type SandboxEndpoint } from './sandbox/sandbox.ts';
 import type { NetDriverApi } from './types.ts';
 
@@ -283,7 +284,7 @@ export class NetDriver implements NetDriverApi {
     if (isStale) await this.#parts.wiring.followStage(sandbox);
     const { network, taskId = '' } = config;
     if (network.ingress) await this.#parts.wiring.followIngress(sandbox);
-    this.#parts.names.assignStack(sandbox);
+    this.#parts.names.assign(sandbox);
     this.#parts.names.invalidate(network.id, { isPending: sandbox.isPending });
     // The grant in `config` may have been renewed since it was read, even during the wiring.
     this.#parts.announcer.announce(sandbox, sandbox.endpoints.get(network.id) ?? endpoint);
@@ -318,6 +319,10 @@ export class NetDriver implements NetDriverApi {
 
   setStackNames(stacks: readonly StackNames[]): void {
     this.#parts.names.setStacks(stacks);
+  }
+
+  setSoleReplicas(taskIds: readonly string[]): void {
+    this.#parts.names.setSoleReplicas(taskIds);
   }
 
   rename(containerId: string, containerName: string): void {
@@ -371,6 +376,11 @@ export class NetDriver implements NetDriverApi {
     } catch {
       return undefined; // The container has exited, and its namespace is gone.
     }
+  }
+
+  partialPort(containerId: string): PartialPort | undefined {
+    const sockets = this.listeners(containerId);
+    return sockets && partialPortOf(this.#require(containerId), sockets);
   }
 
   openTcpSocket(containerId: string, family: 4 | 6): number {

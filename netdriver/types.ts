@@ -4,7 +4,7 @@ import type { DataPath } from '../proto/gen/swarm/data_path.ts';
 import type { GossipPeer, HeartbeatRequest } from '../proto/gen/swarm/dispatcher.ts';
 import type { StackNames } from '../proto/gen/swarm/dns.ts';
 import type { NetworkAttachment } from '../proto/gen/swarm/objects.ts';
-import type { InterfaceAddress } from '../proto/gen/swarm/types.ts';
+import type { InterfaceAddress, PartialPort } from '../proto/gen/swarm/types.ts';
 import type {
   DirectTrafficApi,
   EndpointConfig,
@@ -97,6 +97,8 @@ export interface NetDriverApi {
   readGrantsFrom(source: GrantSource): void;
   /** The declared names of all stacks with tasks on this node. Those tasks resolve their own stack first. */
   setStackNames(stacks: readonly StackNames[]): void;
+  /** The tasks whose services have one replica. Until a task is ready, they resolve the service's names to themselves. */
+  setSoleReplicas(taskIds: readonly string[]): void;
   /** Changes the container's DNS name. Does nothing if it has no sandbox. */
   rename(containerId: string, containerName: string): void;
   /** Changes the canary mark in gossip and DNS. Does nothing if the container has no sandbox. */
@@ -113,6 +115,8 @@ export interface NetDriverApi {
   listens(containerId: string, ports: readonly number[]): boolean;
   /** The container's listening sockets, without the embedded DNS server's. Undefined if unreadable. */
   listeners(containerId: string): readonly Listener[] | undefined;
+  /** The lowest port that the container has bound on only some of its networks. */
+  partialPort(containerId: string): PartialPort | undefined;
   /** An unconnected socket in the container's network namespace. The caller closes the descriptor. */
   openTcpSocket(containerId: string, family: 4 | 6): number;
   /** The same in `ingress_sbox`, from where the proxy reaches routed tasks. Throws while there is none. */

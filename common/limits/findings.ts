@@ -20,6 +20,12 @@ export const FINDING_LIMITS = {
     max: 300,
     unit: 'seconds',
   },
+  partialPortWatch: {
+    subject: 'time in which a task is checked for a port on only some of its networks',
+    max: 600,
+    unit: 'seconds',
+  },
+  partialPortChanges: { subject: 'reports of such a port by one task', max: 5 },
   unpublishedPorts: { subject: 'unpublished listening ports that a task reports', max: 8 },
   unpublishedChanges: { subject: 'reports in a row in which only those ports change', max: 5 },
   listenTimeout: { subject: '`--update-listen-timeout`', max: 21_600, unit: 'seconds' },

@@ -41,3 +41,6 @@ export function mayCollide(a: string, b: string): boolean {
   const withoutNumbers = (text: string): string => text.replace(/\d*<slot>(\d|<slot>)*/g, '0');
   return withoutNumbers(a) === withoutNumbers(b);
 }
+
+/** A service label: the name of the network that gives new tasks `eth0` and the first address of their hostname. */
+export const PRIMARY_NETWORK_LABEL = 'swarm.primary-network';

@@ -8,6 +8,7 @@ import { attachmentsOf } from '../model/networks/networks.ts';
 import { reservedPortWarnings } from '../model/networks/reserved-ports.ts';
 import { constraintWarnings } from '../model/nodes/unknown-attributes.ts';
 import { scheduleWarnings } from '../model/specs/cron-day-rule.ts';
+import { selfCheckWarnings } from '../model/specs/self-check.ts';
 import { sidecarSpec } from '../model/specs/sidecars.ts';
 import { containerOf, nameOf } from '../model/specs/specs.ts';
 import { isFrozen } from '../store/encoding/footprint.ts';
@@ -119,6 +120,7 @@ function* allWarnings(tx: ReadTx, spec: ServiceSpec): Iterable<string> {
   }
   yield* routeLabelWarnings(spec);
   yield* policyLabelWarnings(spec);
+  yield* selfCheckWarnings(tx, spec);
   yield* optionWarnings(spec);
   yield* volumePolicyWarnings(tx, spec);
   yield* protectionWarnings(tx, spec);

@@ -5,6 +5,7 @@ import { isRouted, routedPortsOf, usesIngress } from '../../common/edge/routed-p
 import { advise } from '../../common/remedies/advise.ts';
 import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
+import type { PartialPort } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
 import { anyPortStatusOf, listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
@@ -18,6 +19,7 @@ import { byAge, isRunnable, isRunning } from './tasks/tasks.ts';
 /** Why a running task does not answer where it should. Each is also a kind of finding. */
 export type FaultKind =
   | 'not-listening'
+  | 'partly-listening'
   | 'port-closed'
   | 'task-paused'
   | 'overlay-unreachable'
@@ -64,6 +66,7 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
       faults.push({ task, kind: status.lost.length > 0 ? 'port-closed' : 'not-listening' });
     }
     if (anyPortStatusOf(task)?.hasListened === false) faults.push({ task, kind: 'not-listening' });
+    if (partialPortOf(task)) faults.push({ task, kind: 'partly-listening' });
     if (status && !isListening(status)) continue;
     if (onPath) dropsPackets = true;
     else tasks.add(task);
@@ -89,6 +92,8 @@ export function faultText({ kind, task }: Fault): string {
       if (loopback?.length) return `listening only on loopback (${loopback.join(', ')})`;
       if (loopback) return 'not listening on any TCP port, unlike before';
       return `not listening on ${closed.join(', ')}`;
+    case 'partly-listening':
+      return partialPortText(partialPortOf(task));
     case 'port-closed':
       return `no longer listening on ${lost.join(', ')}`;
     case 'task-paused':
@@ -98,6 +103,21 @@ export function faultText({ kind, task }: Fault): string {
     case 'conntrack-full':
       return "not reachable: the node's conntrack table is full";
   }
+}
+
+export function partialPortOf(task: Task): PartialPort | undefined {
+  return task.status?.container?.partialPort;
+}
+
+/** Without the address, so that the replicas of a service share a finding. */
+function partialPortText({
+  port,
+  closedNetworks = [],
+  isClosedToIngress,
+}: Partial<PartialPort> = {}): string {
+  const closed = closedNetworks.map((name) => `network ${name}`);
+  if (isClosedToIngress) closed.push('routes and published ports');
+  return `not reachable on ${port} from ${closed.join(', ')}`;
 }
 
 /** Tasks keep a port that the routes have left, and nothing connects to it. */

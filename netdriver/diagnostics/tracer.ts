@@ -81,6 +81,7 @@ export class Tracer implements TracerApi {
       netns,
       endpoints: endpoints.map(tracedEndpoint),
       listeners: kernel.listeners(netns).filter(({ address }) => address !== RESOLVER_ADDRESS),
+      primaryAddress: sandbox.hostnameAddresses[0],
       ports,
       damage: [
         ...gone.map(({ config, ifname }) => `no device ${ifname} for ${config.network.name}`),
@@ -228,10 +229,17 @@ export class Tracer implements TracerApi {
 }
 
 function tracedEndpoint(endpoint: SandboxEndpoint): InterfaceState['endpoints'][number] {
-  const { driver, id: networkId, name: network } = endpoint.config.network;
+  const { driver, id: networkId, name: network, ingress } = endpoint.config.network;
   const addresses = ownAddresses(endpoint).map(ipOf);
   const ipv6 = addresses.find((address) => address.includes(':'));
-  return { networkId, network, driver, address: addresses[0] ?? '', ...(ipv6 ? { ipv6 } : {}) };
+  return {
+    networkId,
+    network,
+    driver,
+    address: addresses[0] ?? '',
+    ...(ipv6 ? { ipv6 } : {}),
+    ...(ingress && { isIngress: true }),
+  };
 }
 
 /** Others can reach neither the host's loopback nor what counts on one link alone. */

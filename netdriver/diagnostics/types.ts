@@ -19,6 +19,7 @@ export interface InterfaceState {
     readonly network: string;
     readonly driver: NetworkDriverName;
     readonly address: string;
+    readonly isIngress?: boolean;
     /** Set on dual-stack networks. */
     readonly ipv6?: string;
   }[];
@@ -28,6 +29,8 @@ export interface InterfaceState {
   /** For a host: its externally reachable addresses. */
   readonly addresses?: readonly string[];
   readonly listeners: readonly Listener[];
+  /** Routes and published ports also reach a server that binds only this address. */
+  readonly primaryAddress?: string | undefined;
   /** The host ports published for it. */
   readonly ports: readonly PortBinding[];
   /** Descriptions of drift: `no route to 10.0.1.0/24`. */

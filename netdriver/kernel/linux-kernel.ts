@@ -225,9 +225,9 @@ export class LinuxKernel implements Kernel {
     return this.#namespaces.inside(netns, () => receivedPackets(devices));
   }
 
-  connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[] {
+  connectedPeers(netns: Netns, addresses: readonly string[], ports: readonly number[]): string[] {
     if (!this.#namespaces.exists(netns)) return [];
-    return this.#namespaces.inside(netns, () => connectedPeers(address, ports));
+    return this.#namespaces.inside(netns, () => connectedPeers(addresses, ports));
   }
 
   tcpConnections(netns: Netns, which: 'busy' | 'all'): Connection[] {

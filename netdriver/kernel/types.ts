@@ -342,7 +342,7 @@ export interface Kernel {
   /** The same for the packets that these devices have received. */
   receivedPackets(netns: Netns, devices: readonly string[]): number;
   /** The IPv4 peers of the open TCP connections to these local ports; none if the namespace is gone. */
-  connectedPeers(netns: Netns, address: string, ports: readonly number[]): string[];
+  connectedPeers(netns: Netns, addresses: readonly string[], ports: readonly number[]): string[];
   /** The established TCP connections. A busy one awaits data from this side. */
   tcpConnections(netns: Netns, which: 'busy' | 'all'): Connection[];
 

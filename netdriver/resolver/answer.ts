@@ -72,7 +72,8 @@ function lookUpIn(table: NameTable, name: string): Found | undefined {
   return addresses && { addresses, stable: table.stable.has(name), ipv6Of: table.ipv6Of };
 }
 
-function withoutNetwork(name: string, table: NameTable): string {
+/** `NAME` for `NAME.NETWORK`, and '' for any other name. */
+export function withoutNetwork(name: string, table: NameTable): string {
   const suffix = `.${table.network.toLowerCase()}`;
   return name.endsWith(suffix) ? name.slice(0, -suffix.length) : '';
 }

@@ -28,6 +28,8 @@ export interface NamedEndpoint {
     readonly slot: string;
     /** Drains: not to be found by new clients. */
     readonly disabled: boolean;
+    /** It does not listen on its expected ports yet. */
+    readonly starting?: boolean;
     /** `tasks.<service>` lists the task while it is unready. */
     readonly includeUnready?: boolean;
     /** Named ports for SRV. */
@@ -53,6 +55,8 @@ export interface NameTable {
   readonly addresses: Lookup<readonly string[]>;
   /** Names that lead to a virtual address, which outlives every task behind it. */
   readonly stable: Pick<ReadonlySet<string>, 'has'>;
+  /** Names of services with a task that is ready, and neither starting nor retiring. */
+  readonly ready: Pick<ReadonlySet<string>, 'has'>;
   /** Address to name. */
   readonly pointers: Lookup<string>;
   /** `name` of a service to its tasks' own names. */
@@ -99,7 +103,15 @@ export function linkTable(network: NameTable, links: Readonly<Record<string, str
     const found = network.addresses.get(name.toLowerCase());
     return found ? [[alias.toLowerCase(), found] as const] : [];
   });
-  return { ...buildNameTable(network.network, [], network), addresses: new Map(addresses) };
+  return addressTable(network, addresses);
+}
+
+/** A table of the same network with only these names. */
+export function addressTable(
+  { network, ipv4Of, ipv6Of }: NameTable,
+  addresses: Iterable<readonly [string, readonly string[]]>,
+): NameTable {
+  return { ...buildNameTable(network, [], { ipv4Of, ipv6Of }), addresses: new Map(addresses) };
 }
 
 function rankOf({ retiring, unready }: NamedEndpoint): (typeof RANKS)[number] {
@@ -158,6 +170,7 @@ function addService(
     if (service.slot) table.declare(`${service.slot}.${name}`);
     if (service.virtualIp) table.addStable(name, service.virtualIp);
     if (service.disabled) continue;
+    if (!service.starting && !endpoint.retiring) table.addReady(name);
     if (!service.virtualIp) table.add(name, endpoint.ip);
     table.add(`tasks.${name}`, endpoint.ip);
     const target = endpoint.names[0] ?? '';
@@ -173,6 +186,7 @@ class TableBuilder {
   readonly #network: string;
   readonly #addresses = new Map<string, Set<string>>();
   readonly #stable = new Set<string>();
+  readonly #ready = new Set<string>();
   readonly #pointers = new Map<string, string>();
   readonly #tasks = new Map<string, string[]>();
   readonly #ports = new Map<string, ServicePort[]>();
@@ -200,6 +214,10 @@ class TableBuilder {
     this.#stable.add(name.toLowerCase());
   }
 
+  addReady(name: string): void {
+    this.#ready.add(name.toLowerCase());
+  }
+
   point(ip: string, name: string): void {
     if (name && !this.#pointers.has(ip)) this.#pointers.set(ip, `${name}.${this.#network}`);
   }
@@ -220,6 +238,7 @@ class TableBuilder {
       network: this.#network,
       addresses: new Map(sorted),
       stable: this.#stable,
+      ready: this.#ready,
       pointers: this.#pointers,
       tasks: this.#tasks,
       ports: this.#ports,

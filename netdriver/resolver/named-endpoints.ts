@@ -40,6 +40,7 @@ export function namedEndpoints(
               virtualIp: record.virtualIp,
               slot: slotOf(record.name, record.serviceName),
               disabled: record.serviceDisabled,
+              ...(record.serviceStarting && { starting: true }),
               includeUnready: record.includeUnready,
               ports: (ports.get(record.containerId) ?? [])
                 .filter(({ name }) => name)

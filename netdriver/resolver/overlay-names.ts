@@ -104,6 +104,7 @@ export class OverlayNames {
       network: this.#network,
       addresses: { get: (name) => of(name)?.addresses.get(name) },
       stable: { has: (name) => of(name)?.stable.has(name) ?? false },
+      ready: { has: (name) => of(name)?.ready.has(name) ?? false },
       pointers: { get: (ip) => of(ip)?.pointers.get(ip) },
       tasks: { get: (name) => of(name)?.tasks.get(name) },
       ports: { get: (name) => of(name.replace(/^_[^.]+\._[^.]+\./, ''))?.ports.get(name) },

@@ -13,6 +13,7 @@ import {
   PUBLIC_NAMES,
   type Selection,
 } from './selections.ts';
+import { type SoleReplica, selfTable } from './sole-replica.ts';
 import { StackScope } from './stack-scope.ts';
 
 /**
@@ -33,6 +34,8 @@ export interface AskerNetwork {
   readonly id: string;
   readonly driver: string;
   readonly links?: Readonly<Record<string, string>> | undefined;
+  /** Set if the container is the task of a service with one replica. */
+  readonly soleReplica?: SoleReplica | undefined;
 }
 
 export interface ResolverView {
@@ -68,9 +71,9 @@ export function visibleTables(
   const rank = ({ driver }: AskerNetwork) => (driver === 'overlay' ? 0 : 1);
   const tables = networks
     .toSorted((a, b) => rank(a) - rank(b))
-    .flatMap(({ id, links }) => {
+    .flatMap(({ id, links, soleReplica }) => {
       const table = tableOf(id);
-      return table ? [{ table, links }] : [];
+      return table ? [{ table, links, soleReplica }] : [];
     });
   // An address has one holder, and its PTR record has the full name.
   if (question.type === 'PTR') return tables.map(({ table }) => table);
@@ -80,6 +83,12 @@ export function visibleTables(
   const name = subjectOf(question);
   const attached = tables.map(({ table }) => table.network);
   for (const selection of precedence(name, stack, attached)) {
+    const own = tables.flatMap(
+      ({ table, soleReplica }) =>
+        (soleReplica && selfTable(table, soleReplica, { name, selection, stack })) ?? [],
+    );
+    // SRV records list tasks, like `tasks.NAME`.
+    if (own.length > 0 && question.type !== 'SRV') return [...linked, ...own];
     const selected = tables.map(({ table }) => table.select(selection));
     if (hasName(selected, name)) return [...linked, ...selected];
   }

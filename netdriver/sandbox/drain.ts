@@ -15,7 +15,7 @@ const BACKEND_POLL_MS = 50;
 const REQUEST_POLL_MIN_MS = 50;
 const REQUEST_POLL_MAX_MS = 500;
 
-type Served = Pick<Sandbox, 'ingress' | 'netns'>;
+type Served = Pick<Sandbox, 'hostnameAddresses' | 'ingress' | 'netns'>;
 
 export interface DrainComponents {
   readonly kernel: Pick<Kernel, 'acceptedConnections' | 'receivedPackets'>;
@@ -134,7 +134,7 @@ function proxyConnections(
   const { ingress, netns } = sandbox;
   if (!ingress || ports.length === 0) return 0;
   return kernel
-    .connectedPeers(netns, ipOf(ingress.address), ports)
+    .connectedPeers(netns, [ipOf(ingress.address), ...sandbox.hostnameAddresses], ports)
     .filter((peer) => isProxy(sandbox, peer)).length;
 }
 

@@ -37,6 +37,7 @@ export class NameDirectory {
   /** Counts the changes of the ingress network, whose named ports are found through every overlay. */
   #ingressVersion = 0;
   #stackByService: ReadonlyMap<string, StackNames> = new Map();
+  #soleReplicas: ReadonlySet<string> = new Set();
 
   constructor(components: Components) {
     this.#components = components;
@@ -60,12 +61,23 @@ export class NameDirectory {
     this.#stackByService = new Map(
       stacks.flatMap((stack) => stack.services.map(({ name }) => [name, stack] as const)),
     );
-    for (const sandbox of this.#components.sandboxes()) this.assignStack(sandbox);
+    for (const sandbox of this.#components.sandboxes()) this.assign(sandbox);
     this.#components.fallbackResolver?.containersChanged();
   }
 
-  /** The task of a removed service keeps its last names while it stops, as do all under an older leader. */
-  assignStack(sandbox: Sandbox): void {
+  setSoleReplicas(taskIds: readonly string[]): void {
+    this.#soleReplicas = new Set(taskIds);
+    const changed = [...this.#components.sandboxes()].filter(
+      ({ isSoleReplica, taskId }) => isSoleReplica !== this.#soleReplicas.has(taskId),
+    );
+    for (const sandbox of changed) this.assign(sandbox);
+    if (changed.length > 0) this.#components.fallbackResolver?.containersChanged();
+  }
+
+  /** Gives a task's sandbox the facts that the managers sent about its service. */
+  assign(sandbox: Sandbox): void {
+    sandbox.isSoleReplica = this.#soleReplicas.has(sandbox.taskId);
+    // The task of a removed service keeps its last names while it stops, as do all under an older leader.
     sandbox.stack = this.#stackByService.get(sandbox.serviceName ?? '') ?? sandbox.stack;
   }
 
@@ -144,10 +156,18 @@ export class NameDirectory {
 
 export function askerOf(sandbox: Sandbox): Asker {
   const { config, isInternal, netns, stack } = sandbox;
-  const networks = withNames(sandbox).map(({ network: { id, driver }, links }) => ({
+  const networks = withNames(sandbox).map(({ network: { id, driver }, links, service }) => ({
     id,
     driver,
     links,
+    ...(sandbox.isSoleReplica &&
+      service && {
+        soleReplica: {
+          ip: ipOf(sandbox.endpoints.get(id)?.address ?? ''),
+          service: service.name,
+          aliases: service.aliases,
+        },
+      }),
   }));
   return { netns, dns: config.dns, isInternal, networks, stack };
 }

@@ -76,9 +76,13 @@ export class Resolvers {
 
   /** Replaces the fallback resolver. Call when all containers are adopted, so that no name is missing. */
   async takeOver(): Promise<void> {
-    const { names, overlays, fallbackResolver } = this.#components;
+    const { names, overlays, sandboxes, fallbackResolver } = this.#components;
     if (!fallbackResolver) return;
     names.setStacks(fallbackResolver.lastKnownStacks());
+    const sole = fallbackResolver.lastKnownSoleReplicas();
+    names.setSoleReplicas(
+      [...sandboxes()].flatMap(({ id, taskId }) => (sole.has(id) ? taskId : [])),
+    );
     for (const network of fallbackResolver.lastKnownNames()) {
       if (overlays.get(network.id)) await names.ofOverlay(network).restore(network.groups);
     }

@@ -75,6 +75,8 @@ export class Sandbox {
   resolver: { server: Resolver; udpPort: number; tcpPort: number } | undefined;
   /** The DNS names of the task's stack. */
   stack: StackNames | undefined;
+  /** The task's service has one replica. */
+  isSoleReplica = false;
   rules: TableWriter | undefined;
   /** The address that the rules lead datagrams of the mesh to. */
   outside = '';
@@ -119,6 +121,24 @@ export class Sandbox {
       if (isTask) return config.aliases[0];
     }
     return undefined;
+  }
+
+  /** '' unless the managers assigned its first endpoint. */
+  get taskId(): string {
+    return this.endpoints.values().next().value?.config.taskId ?? '';
+  }
+
+  /** The addresses of its hostname in /etc/hosts. Servers bind the first, which is the *primary address*. */
+  get hostnameAddresses(): string[] {
+    const endpoints = [...this.endpoints.values()];
+    const ipsOf = (some: SandboxEndpoint[]) => some.flatMap(ownAddresses).map(ipOf);
+    const at = endpoints.findIndex(({ config }) => config.network.ingress);
+    if (at < 0) return ipsOf(endpoints);
+    // Peers do not reach the ingress address, and proxies do not reach the IPv6 one that resolvers prefer.
+    const ipv4 = ipsOf(endpoints.slice(0, at)).filter((ip) => !ip.includes(':'));
+    if (ipv4.length > 0) return ipv4;
+    // It has no other IPv4 network, or a release before 0.5.0 attached the ingress first.
+    return [...ipsOf(endpoints.slice(at)).slice(0, 1), ...ipsOf(endpoints.toSpliced(at, 1))];
   }
 
   get ingress(): SandboxEndpoint | undefined {
@@ -195,7 +215,7 @@ export class Sandbox {
     return hostsFile({
       hostname,
       domainname,
-      addresses: [...this.endpoints.values()].flatMap(namedAddressesOf).map(ipOf),
+      addresses: this.hostnameAddresses,
       extraHosts,
       gateway: this.egress?.gateway || (this.egress?.subnets[0]?.ipv6?.gateway ?? ''),
     });
@@ -222,15 +242,6 @@ function ipv6GatewayOf({ config: { network } }: SandboxEndpoint): Partial<Endpoi
 /** CIDR. */
 export function ownAddresses({ address, config, ipv6Address }: SandboxEndpoint): string[] {
   return address ? addressesOf(config.network, address, ipv6Address) : [];
-}
-
-/**
- * Those that its own name leads to. Programs that listen where their name leads would prefer an IPv6
- * address, and on the ingress network nobody asks them by it.
- */
-function namedAddressesOf(endpoint: SandboxEndpoint): string[] {
-  const addresses = ownAddresses(endpoint);
-  return endpoint.config.network.ingress ? addresses.slice(0, 1) : addresses;
 }
 
 function isDefaultBridge({ network }: EndpointConfig): boolean {

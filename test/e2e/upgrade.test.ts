@@ -10,6 +10,7 @@ import {
   assertWorkloadServes,
   deployWorkload,
   installOn,
+  inWebTask,
   joinArgs,
   powerCycle,
   restoreBackup,
@@ -52,6 +53,7 @@ test('a rolling upgrade fails no request, restarts no container, and nodes join 
 }, async (t) => {
   const overlay = await startOverlayTraffic();
   const containers = await runningContainers(lab, HOSTS);
+  const names = await taskNames();
   const published = new Traffic(lab, { hosts: HOSTS, port: WEB_PORT });
   t.after(() => published.stop());
 
@@ -74,6 +76,7 @@ test('a rolling upgrade fails no request, restarts no container, and nodes join 
   await converges(async () => assert.deepEqual(await versions(), Array(4).fill(VERSION)));
   await assertWorkloadServes(lab, HOSTS);
   assert.deepEqual(await runningContainers(lab, HOSTS), containers);
+  assert.deepEqual(await taskNames(), names);
   const { sent, failed } = await published.stop();
   assert.ok(sent > HOSTS.length);
   assert.deepEqual(failed, []);
@@ -102,6 +105,11 @@ async function upgrade(host: string): Promise<void> {
     assert.equal(await lab.swarmctl(lab.manager, 'node', ...format), VERSION);
   });
   await waitUntilReady(lab, HOSTS);
+}
+
+function taskNames(): Promise<string[]> {
+  const script = 'hostname; cat /etc/hostname /etc/hosts; ip -4 -o address';
+  return Promise.all(HOSTS.map((host) => inWebTask(lab, host, script)));
 }
 
 async function versions(): Promise<string[]> {

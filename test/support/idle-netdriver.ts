@@ -5,11 +5,13 @@ export const idleNetdriver: AgentComponents['netdriver'] = {
   listeners: () => undefined,
   openRequests: () => 0,
   hasPeers: () => false,
+  partialPort: () => undefined,
   setBackup: () => undefined,
   enableService: async () => undefined,
   disableService: async () => undefined,
   setDataPathPort: async () => undefined,
   renewGrant: () => undefined,
+  setSoleReplicas: () => undefined,
   setStackNames: () => undefined,
   readGrantsFrom: () => undefined,
   proxy: {

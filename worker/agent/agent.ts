@@ -17,6 +17,7 @@ import { Sampler } from './samples/sampler.ts';
 import { NO_SOURCES } from './samples/sources.ts';
 import { announceLeave } from './session/leave.ts';
 import { Redescribed, SessionLoop, type SessionPlan } from './session/session-loop.ts';
+import { SoleReplicas } from './sole-replicas.ts';
 import { AssignedStackNames } from './stack-names.ts';
 import { createWorker } from './tasks/create-worker.ts';
 import { Leaderless } from './tasks/leaderless.ts';
@@ -37,6 +38,7 @@ export class Agent implements AgentApi {
   readonly attacher: Attacher;
   #description: NodeDescription;
   readonly #stackNames = new AssignedStackNames();
+  readonly #soleReplicas = new SoleReplicas();
   readonly #routes = new AssignedRoutes((table, onLoaded) => {
     this.#components.netdriver.proxy.setRoutes(table, onLoaded);
     this.#sampler.setRoutes(table);
@@ -140,6 +142,7 @@ export class Agent implements AgentApi {
   async start(): Promise<void> {
     await this.#volumeReporter.start();
     await this.#worker.start();
+    this.#components.netdriver.setSoleReplicas(this.#soleReplicas.restore(this.#worker.tasks()));
     // The containers were connected with the first ones, whose keys may be forgotten.
     for (const task of this.#worker.tasks()) renewGrants(this.#components.netdriver, task);
     await this.#leaderless?.start();
@@ -214,6 +217,8 @@ export class Agent implements AgentApi {
       onAssignments: async (message) => {
         const stacks = this.#stackNames.take(message);
         if (stacks) this.#components.netdriver.setStackNames(stacks);
+        const soleReplicas = this.#soleReplicas.take(message);
+        if (soleReplicas) this.#components.netdriver.setSoleReplicas(soleReplicas);
         this.#routes.take(message);
         this.#sampler.take(message);
         await this.#volumeReporter.apply(message);

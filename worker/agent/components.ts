@@ -16,11 +16,13 @@ export interface AgentComponents {
     NetDriverApi,
     | 'enableService'
     | 'listeners'
+    | 'partialPort'
     | 'openRequests'
     | 'hasPeers'
     | 'setBackup'
     | 'disableService'
     | 'setStackNames'
+    | 'setSoleReplicas'
     | 'renewGrant'
     | 'readGrantsFrom'
     | 'setDataPathPort'

@@ -22,6 +22,7 @@ export type FindingKind =
   | 'health-unknown'
   // Tasks that run, and do not answer.
   | 'not-listening'
+  | 'partly-listening'
   | 'port-closed'
   | 'task-paused'
   // Tasks that ended.
@@ -136,9 +137,10 @@ export const START_BLOCKERS: readonly FindingKind[] = [
   'volume-held',
 ];
 
-/** The kinds that keep a running task from answering on a published port. */
+/** The kinds that keep a running task from answering on a port. */
 export const SERVING_FAULTS: readonly FindingKind[] = [
   'not-listening',
+  'partly-listening',
   'port-closed',
   'task-paused',
   'overlay-unreachable',

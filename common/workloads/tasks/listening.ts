@@ -10,6 +10,9 @@ import {
 import { isRouted, routedPortsOf } from '../../edge/routed-ports.ts';
 import { FINDING_LIMITS } from '../../limits/findings.ts';
 
+/** The start of Linux's default `ip_local_port_range`. */
+export const EPHEMERAL_PORT_MIN = 32_768;
+
 /** All tasks of a service share their spec, which can have thousands of ports. */
 const watched = new WeakMap<EndpointSpec, readonly PortConfig[]>();
 

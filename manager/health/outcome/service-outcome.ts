@@ -156,7 +156,10 @@ function judgeServing({ health, serving, findings }: Evidence, { release }: Scop
   if (serving !== false) return RUNNING;
   if (release) {
     // Nothing tells a new release's wrong port from a server that is still starting, so that only warns.
-    const fault = findings.find((one) => isServingFault(one) && one.kind !== 'not-listening');
+    const fault = findings.find(
+      (one) =>
+        isServingFault(one) && one.kind !== 'not-listening' && one.kind !== 'partly-listening',
+    );
     return fault ? { ...failedBy(fault, 'not-serving'), graceMs: undefined } : RUNNING;
   }
   // The last update may have paused for the very outage that has just been mended.

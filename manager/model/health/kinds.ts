@@ -42,6 +42,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'health-unknown': { ...platform, isUnknown: true },
 
   'not-listening': { ...application, actions: ['rollback'] },
+  'partly-listening': application,
   'port-closed': { ...application, actions: ['restart'] },
   'task-paused': { ...spec, actions: ['restart'] },
 

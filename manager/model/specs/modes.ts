@@ -39,3 +39,10 @@ export function replicasOf(spec: ServiceSpec | undefined): number | undefined {
 export function hasClients(spec: Service['spec']): boolean {
   return Boolean(spec?.routing || spec?.endpoint?.ports.length);
 }
+
+/** Whether it runs at most one task at a time, apart from updates. A global service may gain a node at any time. */
+export function hasOneReplica(spec: ServiceSpec | undefined): boolean {
+  if (spec?.mode?.$case !== 'replicatedJob') return (replicasOf(spec) ?? Infinity) <= 1;
+  const { maxConcurrent, totalCompletions } = spec.mode.replicatedJob;
+  return maxConcurrent === 1 || totalCompletions === 1;
+}

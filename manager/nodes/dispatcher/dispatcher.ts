@@ -27,7 +27,7 @@ import { forgetVolume } from '../../model/volumes/claim-lifecycle.ts';
 import type { Commit, StoreChange } from '../../store/types.ts';
 import type { SampleFeed } from '../../workloads/samples/sample-feed.ts';
 import { judgeClaim } from './address-claims.ts';
-import { belongsTo, handedOverTasks } from './assignments/assignment-set.ts';
+import { belongsTo, tasksToResend } from './assignments/assignment-set.ts';
 import { assignmentStream } from './assignments/assignment-stream.ts';
 import { Grants } from './assignments/grants.ts';
 import { SendPacer } from './assignments/send-pacer.ts';
@@ -430,7 +430,7 @@ export class Dispatcher implements Startable {
     for (const nodeId of nodesToResample(this.#components.store, change))
       this.#sessions.get(nodeId)?.assignmentsChanged.fire();
     if (change.kind === 'task') this.#onTask(change);
-    for (const { id, nodeId } of handedOverTasks(this.#components.store, change))
+    for (const { id, nodeId } of tasksToResend(this.#components.store, change))
       this.#sessions.get(nodeId)?.noteTask(id);
     for (const nodeId of reserveNodesOf(change))
       this.#sessions.get(nodeId)?.noteTask(change.object.id);

@@ -25,6 +25,7 @@ import { isRejected } from '../../model/releases/facts.ts';
 import { isSameMessage } from '../../model/same-message.ts';
 import { stableVersionOf } from '../../model/services/canary.ts';
 import { scheduleWarnings } from '../../model/specs/cron-day-rule.ts';
+import { selfCheckWarnings } from '../../model/specs/self-check.ts';
 import { mapContainers, qualifiedNames } from '../../model/specs/sidecars.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import { serviceOf } from '../../model/specs/stack-content.ts';
@@ -249,6 +250,7 @@ function unwrittenWarnings({ tx }: PlanContext, entry: StackEntry): string[] {
     ...reservedPortWarnings(tx, service),
     ...routeLabelWarnings(service?.spec),
     ...policyLabelWarnings(service?.spec),
+    ...selfCheckWarnings(tx, service?.spec),
   ].map((text) => `service ${name}: ${text}`);
 }
 

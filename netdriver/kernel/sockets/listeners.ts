@@ -61,22 +61,26 @@ export function connectionsTo(address: string, port: number): number {
   }, 0);
 }
 
-/** The IPv4 peer of each open connection to a local port of `address`, in the current namespace. */
-export function connectedPeers(address: string, ports: readonly number[]): string[] {
+/** The IPv4 peer of each open connection to a local port of `addresses`, in the current namespace. */
+export function connectedPeers(addresses: readonly string[], ports: readonly number[]): string[] {
   return ['tcp', 'tcp6'].flatMap((table) => {
     try {
-      return parsePeers(readFileSync(`/proc/thread-self/net/${table}`, 'utf8'), address, ports);
+      return parsePeers(readFileSync(`/proc/thread-self/net/${table}`, 'utf8'), addresses, ports);
     } catch {
       return []; // There is no IPv6.
     }
   });
 }
 
-function parsePeers(text: string, address: string, ports: readonly number[]): string[] {
-  const own = ipBytes(address).swap32().toString('hex').toUpperCase();
+function parsePeers(
+  text: string,
+  addresses: readonly string[],
+  ports: readonly number[],
+): string[] {
+  const own = addresses.map((ip) => ipBytes(ip).swap32().toString('hex').toUpperCase());
   const peers: string[] = [];
-  for (const [, local, port = '', peer = ''] of text.matchAll(OPEN_IPV4_ROW)) {
-    if (local === own && ports.includes(Number.parseInt(port, 16))) peers.push(peer);
+  for (const [, local = '', port = '', peer = ''] of text.matchAll(OPEN_IPV4_ROW)) {
+    if (own.includes(local) && ports.includes(Number.parseInt(port, 16))) peers.push(peer);
   }
   return peers.map((peer) => ipText(Buffer.from(peer, 'hex').swap32()));
 }

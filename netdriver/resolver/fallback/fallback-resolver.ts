@@ -78,6 +78,13 @@ export class FallbackResolver {
     return [...new Set(resolvers.flatMap(({ asker }) => asker.stack ?? []))];
   }
 
+  /** Container IDs. They apply until the agent has loaded its tasks. */
+  lastKnownSoleReplicas(): Set<string> {
+    const resolvers = this.#files.readManifest()?.resolvers ?? [];
+    const sole = resolvers.filter(({ asker }) => asker.networks.some((one) => one.soleReplica));
+    return new Set(sole.map(({ containerId }) => containerId));
+  }
+
   /** Duplicates a container's sockets from the previous daemon's holder; undefined if it has none. */
   inherit(containerId: string, netnsPath: string): ResolverSockets | undefined {
     const { pid = 0, resolvers = [] } = this.#predecessor ?? {};

@@ -24,6 +24,7 @@ import type { NamedEndpoint } from '../name-table.ts';
 import type { EndpointGroup, NetworkNames } from '../network-names.ts';
 import type { ResolvConf } from '../resolv-conf.ts';
 import type { ResolverSocket, ResolverSockets } from '../resolver.ts';
+import type { SoleReplica } from '../sole-replica.ts';
 import type { Asker, AskerNetwork } from '../view.ts';
 
 /** A container's resolver. The holder has its sockets under the daemon's descriptor numbers. */
@@ -64,6 +65,7 @@ const openFile = promisify(open);
 const strings = is.listOf(is.string);
 const dns = is.object<ResolvConf>({ nameservers: strings, search: strings, options: strings });
 const socket = is.object<ResolverSocket>({ fd: is.number, port: is.number, inode: is.number });
+const soleReplica = is.object<SoleReplica>({ ip: is.string, service: is.string, aliases: strings });
 const resolver = is.object<HeldResolver>({
   containerId: is.string,
   sockets: is.object<ResolverSockets>({ udp: socket, tcp: socket }),
@@ -71,7 +73,13 @@ const resolver = is.object<HeldResolver>({
     netns: is.string,
     dns,
     isInternal: is.boolean,
-    networks: is.listOf(is.object<AskerNetwork>({ id: is.string, driver: is.string })),
+    networks: is.listOf(
+      is.object<AskerNetwork>({
+        id: is.string,
+        driver: is.string,
+        soleReplica: is.optional(soleReplica),
+      }),
+    ),
   }),
 });
 const serviceNames = is.object<ServiceNames>({

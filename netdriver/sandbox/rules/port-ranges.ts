@@ -14,7 +14,7 @@ import { protocolName } from '../../kernel/protocol.ts';
 export interface PortRange {
   readonly transport: RuleText;
   readonly published: RuleText;
-  /** The suffix of the DNAT address: `:80`, or empty if the port is unchanged. */
+  /** The expression of the target port; empty if the port is unchanged. */
   readonly target: RuleText;
 }
 
@@ -32,10 +32,10 @@ export function publishedRanges(ports: readonly GossipPort[]): PortRange[] {
     const [first, last] = [run[0], run.at(-1)] as [GossipPort, GossipPort];
     const transport = protocol(protocolName(first.protocol));
     const published = portRange(first.publishedPort, last.publishedPort);
-    if (run.length === 1) return { transport, published, target: rule`:${port(first.targetPort)}` };
+    if (run.length === 1) return { transport, published, target: port(first.targetPort) };
     if (shiftOf(first) === 0) return { transport, published, target: rule`` };
     const targets = run.map((one) => rule`${port(one.publishedPort)} : ${port(one.targetPort)}`);
-    const target = rule`:${transport} dport map { ${joined(targets, ', ')} }`;
+    const target = rule`${transport} dport map { ${joined(targets, ', ')} }`;
     return { transport, published, target };
   });
 }

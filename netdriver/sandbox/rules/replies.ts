@@ -6,6 +6,7 @@ import type { NftChain } from '../../kernel/nftables/ruleset.ts';
 import { RETURN_MARK } from '../../kernel/return-routes.ts';
 import type { Sandbox } from '../sandbox.ts';
 import { datagramRules, type SourceRoute } from './datagrams.ts';
+import { deliveryChain, portSet, primaryBeside } from './primary-address.ts';
 
 type Chains = Record<string, NftChain>;
 
@@ -82,13 +83,14 @@ function aliasChains(
 
 /** Returns replies through the host, when a client's address lies in one of the container's subnets. */
 function hostPortChains(
-  { egress, ports }: Sandbox,
+  sandbox: Sandbox,
   entry: Interface,
   all: readonly Interface[],
   family: Family,
 ): Chains {
+  const { egress } = sandbox;
   const { ip, subnet } = FAMILIES[family];
-  const { ifname, cidr } = entry;
+  const { ifname } = entry;
   // A bridge network has real neighbours, and the host masquerades clients in its subnet.
   const routes = all
     .filter((one) => one !== entry || !egress?.networkId)
@@ -106,12 +108,36 @@ function hostPortChains(
       rules: [rule`ct direction reply ct mark ${RETURN_MARK} meta mark set ct mark`],
     },
   };
-  if (ports.every(({ protocol }) => protocol === 'tcp')) return marking;
+  return { ...marking, ...hostDeliveryChains(sandbox, entry, routes, family) };
+}
+
+/** Leads the clients of host ports to the address on which the server listens and replies. */
+function hostDeliveryChains(
+  sandbox: Sandbox,
+  { ifname, cidr }: Interface,
+  routes: readonly SourceRoute[],
+  family: Family,
+): Chains {
+  const { address, ip: header } = FAMILIES[family];
+  const { egress, ports } = sandbox;
+  const ip = ipOf(cidr);
+  // A bridge network has neighbours, which must not reach a server that binds another network.
+  const primary = egress?.networkId ? undefined : primaryBeside(sandbox, ip);
+  const targetsOf = (wanted: string) =>
+    ports.filter(({ protocol }) => protocol === wanted).map(({ containerPort }) => containerPort);
+  const [tcpTargets, udpTargets] = [targetsOf('tcp'), targetsOf('udp')];
   const anyPort = { match: rule`meta l4proto { udp, sctp }`, target: rule`` };
-  const input = { name: 'host', ifname, ip: ipOf(cidr), routes, ports: [anyPort] };
-  const { redirect, chains } = datagramRules(input, family);
+  const input = { name: 'host', ifname, ip, routes, ports: [anyPort], primary, udpTargets };
+  const { redirect, chains }: ReturnType<typeof datagramRules> =
+    tcpTargets.length < ports.length ? datagramRules(input, family) : { redirect: [], chains: {} };
+  if (primary && tcpTargets.length > 0) {
+    chains.host_deliver = deliveryChain(ip, primary, family);
+    redirect.push(
+      rule`iifname ${device(ifname)} ${header} daddr ${address(ip)} tcp dport ${portSet(tcpTargets)} goto host_deliver`,
+    );
+  }
   const hook = rule`type nat hook prerouting priority dstnat; policy accept;`;
-  return { ...marking, ...chains, host_redirect: { hook, rules: redirect } };
+  return redirect.length > 0 ? { ...chains, host_redirect: { hook, rules: redirect } } : chains;
 }
 
 function repliesOnlyChain({ ifname }: Interface, family: Family): NftChain {

@@ -18,6 +18,7 @@ import type { Sandbox } from '../sandbox.ts';
 import { datagramRules, type SourceRoute } from './datagrams.ts';
 import { directTrafficChains } from './direct-traffic.ts';
 import { publishedRanges } from './port-ranges.ts';
+import { deliveryChain, primaryBeside } from './primary-address.ts';
 import { interfacesOf, replyChains } from './replies.ts';
 
 export interface SandboxRulesInput {
@@ -30,6 +31,8 @@ interface IngressRulesInput {
   readonly ifname: string;
   /** Of one family, as all addresses here. */
   readonly ip: string;
+  /** The primary address, if it is not `ip`. */
+  readonly primary?: string | undefined;
   /** The ingress network. */
   readonly subnet: string;
   /** The container's address on its way outside, '' without one. */
@@ -79,6 +82,7 @@ function ingressInput(sandbox: Sandbox, family: Family): IngressRulesInput | und
   return {
     ifname: ingress.ifname,
     ip: first.source,
+    primary: primaryBeside(sandbox, first.source),
     subnet: first.subnet,
     outside: ipOf(uplink?.cidr ?? ''),
     routes: [...added, ...others.flatMap(({ routes }) => routes)],
@@ -129,11 +133,15 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   const input = rule`iifname ${device(ingress.ifname)}`;
   const output = rule`oifname ${device(ingress.ifname)}`;
   const ip = address(ingress.ip);
+  const { primary } = ingress;
   const ports = publishedRanges(ingress.ports);
   const datagrams = ingress.outside ? ingressDatagrams(ingress, family) : undefined;
-  const routed = ingress.routed && routedRules(rule`${input} ip daddr ${ip}`, ingress.routed);
+  const routed =
+    ingress.routed &&
+    routedRules(rule`${input} ct original ip daddr ${ip}`, ingress.routed, primary);
   const transports = rule`meta l4proto { tcp, udp, sctp }`;
   return {
+    ...(primary && { ingress_deliver: deliveryChain(ingress.ip, primary, family) }),
     ingress_redirect: {
       hook: rule`type nat hook prerouting priority dstnat; policy accept;`,
       rules: [
@@ -141,7 +149,7 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
         ...(routed?.redirect ?? []),
         ...ports.map(
           ({ transport, published, target }) =>
-            rule`${input} ${header} daddr ${ip} ${transport} dport ${published} redirect${target && rule` to ${target}`}`,
+            rule`${input} ${header} daddr ${ip} ${transport} dport ${published} ${translation(target, transport === 'tcp' ? primary : undefined)}`,
         ),
       ],
     },
@@ -176,18 +184,26 @@ function ingressChains(ingress: IngressRulesInput, family: Family): Record<strin
   };
 }
 
+/** The statements that lead to a target port, and with `primary` also to that address. */
+function translation(target: RuleText, primary: string | undefined): RuleText {
+  return primary
+    ? rule`${target && rule`tcp dport set ${target} `}goto ingress_deliver`
+    : rule`redirect${target && rule` to :${target}`}`;
+}
+
 /** The source match keeps clients of the mesh out. The bridge keeps other tasks out: see `portSecurityRules`. */
 function routedRules(
   toTask: RuleText,
   { ports, subnets }: RoutedInput,
+  primary: string | undefined,
 ): Record<'redirect' | 'accept', RuleText[]> {
   const fromProxy = rule`${toTask} ip saddr { ${joined(subnets.map(FAMILIES.ip.subnet), ', ')} }`;
   return {
     redirect: ports
-      .filter(({ dialPort, targetPort }) => dialPort !== targetPort)
+      .filter(({ dialPort, targetPort }) => primary || dialPort !== targetPort)
       .map(
         ({ dialPort, targetPort }) =>
-          rule`${toTask} tcp dport ${port(dialPort)} redirect to :${port(targetPort)}`,
+          rule`${toTask} tcp dport ${port(dialPort)} ${translation(port(targetPort), primary)}`,
       ),
     accept: ports.map(
       ({ dialPort }) =>
@@ -200,7 +216,10 @@ function ingressDatagrams(
   ingress: IngressRulesInput,
   family: Family,
 ): ReturnType<typeof datagramRules> {
-  const { ifname, ip, outside, subnet } = ingress;
+  const { ifname, ip, outside, primary, subnet } = ingress;
+  const udpTargets = ingress.ports
+    .filter(({ protocol }) => protocolName(protocol) === 'udp')
+    .map(({ targetPort }) => targetPort);
   const ports = publishedRanges(
     ingress.ports.filter(({ protocol }) => protocolName(protocol) !== 'tcp'),
   ).map(({ transport, published, target }) => ({
@@ -212,5 +231,5 @@ function ingressDatagrams(
     ...(ports.length > 0 ? (ingress.routes ?? []) : []),
     { subnet: family === 'ip' ? '0.0.0.0/0' : '::/0', source: outside },
   ];
-  return datagramRules({ name: 'ingress', ifname, ip, routes, ports }, family);
+  return datagramRules({ name: 'ingress', ifname, ip, routes, ports, primary, udpTargets }, family);
 }

@@ -151,10 +151,11 @@ export const KEY_SECTIONS: readonly KeySection[] = [
         'ignored: the managers assign these addresses',
       ),
       warn('mac_address networks.*.mac_address', 'ignored: each task gets its own MAC address'),
-      warn(
-        'networks.*.priority networks.*.gw_priority',
-        "ignored: egress uses the node's gateway network",
+      honour(
+        'networks.*.priority',
+        "chooses the network of `eth0` and of the hostname's first address, for new tasks",
       ),
+      warn('networks.*.gw_priority', "ignored: egress uses the node's gateway network"),
     ],
   },
   {

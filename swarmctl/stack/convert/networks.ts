@@ -11,6 +11,7 @@ import {
   checkNetworkOptions,
   VIP_OPTION,
 } from '../../../common/docker/networks/network-options.ts';
+import { PRIMARY_NETWORK_LABEL } from '../../../common/workloads/service-names.ts';
 import type { Ipam, Network, NetworkAttachment } from '../../compose/project.ts';
 import {
   definedServices,
@@ -46,6 +47,21 @@ export class Networks {
       this.#attachment(scope, key, this.#use(key), attachment ?? {}),
     );
     return sortedBy(attachments, ({ Target }) => Target);
+  }
+
+  /**
+   * Compose's primary network has the highest `priority`, and then the first key. A label names it where it is
+   * not the first attachment, because reordering those would replace running tasks.
+   */
+  primaryLabel({ service: { network_mode, networks = {} } }: ServiceScope): Record<string, string> {
+    const priorityOf = (key: string): number => networks[key]?.priority ?? 0;
+    const names = (network_mode ? [] : Object.keys(networks))
+      .sort()
+      .sort((a, b) => priorityOf(b) - priorityOf(a))
+      .map((key) => this.#use(key));
+    const [primary] = names;
+    const [first] = sortedBy([...names], (name) => name);
+    return primary && primary !== first ? { [PRIMARY_NETWORK_LABEL]: primary } : {};
   }
 
   #attachByMode(scope: ServiceScope, mode: string): NetworkAttachmentConfig[] {

@@ -54,10 +54,12 @@ export function isNotListening(
 ): boolean {
   const { address, targetPort } = leg.candidate;
   const anywhere: readonly string[] = ANYWHERE[address.includes(':') ? 'ipv6' : 'ipv4'];
+  const { endpoints = [], primaryAddress } = leg.netState ?? {};
+  const isPublished =
+    !address.includes(':') && endpoints.every((one) => one.isIngress || one.address !== address);
+  const reached = [...anywhere, address, isPublished && primaryAddress];
   const listening = (one: Listener) =>
-    one.protocol === protocol &&
-    one.port === targetPort &&
-    (anywhere.includes(one.address) || one.address === address);
+    one.protocol === protocol && one.port === targetPort && reached.includes(one.address);
   return port > 0 && !(leg.netState?.listeners ?? []).some(listening);
 }
 

@@ -140,15 +140,15 @@ describe('routed ports', { skip: noRoot }, () => {
       const proxy = new Socket({ fd, readable: true, writable: true }).connect(81, WEB_IP);
       try {
         await once(proxy, 'connect');
-        assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [81]), ['10.0.0.2']);
-        assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [82]), []);
+        assert.deepEqual(kernel.connectedPeers(webNetns, [WEB_IP], [81]), ['10.0.0.2']);
+        assert.deepEqual(kernel.connectedPeers(webNetns, [WEB_IP], [82]), []);
         assert.equal(driver.openRequests(web.containerId, 'routed'), 1);
       } finally {
         proxy.destroy();
         server.close();
       }
       await driver.drainRequests(web.containerId, Infinity);
-      assert.deepEqual(kernel.connectedPeers(webNetns, WEB_IP, [81]), []);
+      assert.deepEqual(kernel.connectedPeers(webNetns, [WEB_IP], [81]), []);
     });
   }
 

@@ -27,6 +27,7 @@ import {
 import { TaskAllowLists } from './allow-lists.ts';
 import { lostWithHost } from './exit-error.ts';
 import { AnyPortWatch } from './readiness/any-port-watch.ts';
+import { PartialPortWatch } from './readiness/partial-port-watch.ts';
 import { portStatus } from './readiness/port-status.ts';
 import { PortWatch, type PortWatchComponents } from './readiness/port-watch.ts';
 import { ResponseGate } from './readiness/response-gate.ts';
@@ -44,6 +45,7 @@ export interface ContainerControllerComponents
     | 'enableService'
     | 'disableService'
     | 'listeners'
+    | 'partialPort'
     | 'openRequests'
     | 'hasPeers'
     | 'setBackup'
@@ -60,6 +62,7 @@ export class ContainerController implements Controller {
   readonly #sidecars: Sidecars;
   readonly #ports: PortWatch;
   readonly #anyPort: AnyPortWatch;
+  readonly #partialPort: PartialPortWatch;
   readonly #responses: ResponseGate;
   readonly #allowLists: TaskAllowLists;
   #canary: Task['canary'];
@@ -82,6 +85,7 @@ export class ContainerController implements Controller {
     this.#sidecars = new Sidecars(components, init.task, this.#main);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
     this.#anyPort = new AnyPortWatch(components, init.task, () => this.#main.find());
+    this.#partialPort = new PartialPortWatch(components, init.task, () => this.#main.find());
     this.#allowLists = new TaskAllowLists(components, init.task, () => this.#main.find());
     this.#responses = new ResponseGate(components.clock, init.task);
   }
@@ -122,6 +126,7 @@ export class ContainerController implements Controller {
       this.#followProbes(ended, report);
       this.#ports.follow(ended, report);
       this.#anyPort.follow(ended, report);
+      this.#partialPort.follow(ended, report);
       const running = this.#sidecars.during(this.#main.wait(ended, report), ended, report);
       return this.#responses.during(running, ended);
     });
@@ -194,6 +199,7 @@ export class ContainerController implements Controller {
         homemadeImageBytes: this.#main.localOnlyImageBytes,
         ...(this.#ports.status && { listening: this.#ports.status }),
         ...(this.#anyPort.status && { anyPort: this.#anyPort.status }),
+        ...(this.#partialPort.status && { partialPort: this.#partialPort.status }),
         ...(isReady ? { ready: true } : {}),
         ...(items.length > 0 && { sidecars: { items } }),
         ...(ephemeralVolume && { ephemeralVolume }),

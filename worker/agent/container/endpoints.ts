@@ -1,6 +1,7 @@
 import { deviceSettings } from '../../../common/docker/networks/endpoint-options.ts';
 import { isIngressPort, toGossipPort } from '../../../common/edge/published-ports.ts';
 import { dialPortsOf } from '../../../common/edge/routed-ports.ts';
+import { PRIMARY_NETWORK_LABEL } from '../../../common/workloads/service-names.ts';
 import { driverOf, type EndpointConfig, networkConfigOf } from '../../../netdriver/index.ts';
 import type { NetworkAttachment, Task } from '../../../proto/gen/swarm/objects.ts';
 
@@ -11,10 +12,11 @@ export function isPredefined({ network }: NetworkAttachment): boolean {
   return PREDEFINED.includes(network?.spec?.annotations?.name ?? '');
 }
 
-/** The endpoints of a service's task on networks that the swarm defines, one per network. */
+/** The endpoints of a service's task on networks that the swarm defines, in interface order. */
 export function taskEndpoints(task: Task, newEndpointId: () => string): EndpointConfig[] {
   return task.networks
     .filter((attachment) => !isPredefined(attachment))
+    .sort((a, b) => rankOf(task, a) - rankOf(task, b))
     .map((attachment) => ({
       endpointId: newEndpointId(),
       ...attachmentEndpoint(attachment),
@@ -22,6 +24,14 @@ export function taskEndpoints(task: Task, newEndpointId: () => string): Endpoint
       ...deviceSettings(attachment.driverAttachmentOpts),
       taskId: task.id,
     }));
+}
+
+/** The ingress network is last: peers must reach a server that binds the address of `eth0` or of the hostname. */
+function rankOf({ serviceAnnotations }: Task, { network }: NetworkAttachment): number {
+  if (network?.spec?.ingress) return 2;
+  return network?.spec?.annotations?.name === serviceAnnotations?.labels[PRIMARY_NETWORK_LABEL]
+    ? 0
+    : 1;
 }
 
 /** Between nodes the service is balanced; on a bridge its name finds the tasks of the same node. */

@@ -183,11 +183,12 @@ export class TaskManager {
     if (text !== undefined) this.#note = { message: text, ...cause };
     const { message, reason, sidecar } = this.#components.controller.notice?.() ?? this.#note;
     const { container } = this.#status;
-    const { listening, anyPort, sidecars, hasPeers } =
+    const { listening, anyPort, partialPort, sidecars, hasPeers } =
       (container && this.#components.controller.status()?.container) ?? {};
     const isSame =
       listening === container?.listening &&
       anyPort === container?.anyPort &&
+      partialPort === container?.partialPort &&
       hasPeers === container?.hasPeers &&
       isDeepStrictEqual(sidecars, container?.sidecars);
     if (message === this.#status.message && isSame) return;
@@ -199,6 +200,7 @@ export class TaskManager {
       container: container && {
         ...container,
         listening,
+        partialPort,
         ...(anyPort && { anyPort }),
         ...(sidecars && { sidecars }),
         ...(hasPeers && { hasPeers }),

@@ -13,6 +13,7 @@ import { lifetime } from '../../../model/health/failures.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
 import { recordOf } from '../../../model/releases/record.ts';
 import { raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
+import { selfCheckAdvice } from '../../../model/specs/self-check.ts';
 import { culpritOf, reasonOf, sidecarOf } from '../../../model/tasks/reason.ts';
 import { stateOf } from '../../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../../model/thresholds.ts';
@@ -142,7 +143,8 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
       kind: 'unhealthy',
       text: 'failed the health check',
       details: [error],
-      ...advise`Fix the application or its health check. If it only starts slowly, ${raise(service, 'health-start-period', sidecarOf(task))}.`,
+      ...(selfCheckAdvice(task, service) ??
+        advise`Fix the application or its health check. If it only starts slowly, ${raise(service, 'health-start-period', sidecarOf(task))}.`),
     };
   }
   return reason === TaskReason.EXITED

@@ -2,6 +2,7 @@ import type { Advice } from '../../../../common/api/health/remedies.ts';
 import { isIngressPort } from '../../../../common/edge/published-ports.ts';
 import { routedPortsOf } from '../../../../common/edge/routed-ports.ts';
 import { advise } from '../../../../common/remedies/advise.ts';
+import { settingName } from '../../../../common/remedies/settings.ts';
 import type { Subject } from '../../../../common/remedies/subject.ts';
 import { targetOf, watchedPorts } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../../../proto/gen/swarm/objects.ts';
@@ -9,7 +10,8 @@ import type { ListenStatus } from '../../../../proto/gen/swarm/types.ts';
 import { anyPortStatusOf, listenStatusOf } from '../../../model/listen-wait.ts';
 import { hasRestrictedPort } from '../../../model/networks/allow-lists.ts';
 import { routedPortRemedy } from '../../../model/routes/port-remedy.ts';
-import { raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
+import { partialPortOf } from '../../../model/serving.ts';
+import { operation, raise, remedySubject } from '../../../model/specs/remedy-subject.ts';
 import { serviceRef } from '../describe.ts';
 
 /** What to do about a port that the task has never opened. */
@@ -33,6 +35,14 @@ export function portAdvice(task: Task, service: Service): Advice {
     remedy ??
     advise`If the server is not just slow to start, look for the cause in "swarmctl service logs ${name}".`
   );
+}
+
+/** What to do about a port that is bound on only some networks. */
+export function partialPortAdvice(task: Task, service: Service): Advice {
+  const fix = 'Configure the server to listen on 0.0.0.0 or [::].';
+  if (partialPortOf(task)?.isIngressAddress)
+    return advise`${fix} If it binds its hostname and was started before release 0.5.0, a restart is enough: ${operation('restart', service)}.`;
+  return advise`${fix} If it binds $HOSTNAME, as Next.js does, set the variable HOSTNAME=0.0.0.0. Remove a network that it does not need from ${settingName(remedySubject(service), 'networks')}.`;
 }
 
 /** Unlike a published port, a routed one is never a spare. */

@@ -3,11 +3,17 @@ import { advise } from '../../../../common/remedies/advise.ts';
 import { listeningText } from '../../../../common/workloads/tasks/listening.ts';
 import type { Service } from '../../../../proto/gen/swarm/objects.ts';
 import { listenStatusOf } from '../../../model/listen-wait.ts';
-import { type Fault, faultText, type Serving, servingOf } from '../../../model/serving.ts';
+import {
+  type Fault,
+  faultText,
+  partialPortOf,
+  type Serving,
+  servingOf,
+} from '../../../model/serving.ts';
 import { operation } from '../../../model/specs/remedy-subject.ts';
 import type { Context } from '../context.ts';
 import { overlayAdvice } from '../nodes/overlay-findings.ts';
-import { closedRoutedPort, portAdvice } from './port-advice.ts';
+import { closedRoutedPort, partialPortAdvice, portAdvice } from './port-advice.ts';
 import type { SlotProblem } from './slot-problem.ts';
 
 /** The tasks that run, and do not answer where they should. */
@@ -19,12 +25,15 @@ export function servingProblems(
   return serving.faults.map((fault) => {
     const { kind, task } = fault;
     const status = (kind === 'not-listening' || kind === 'port-closed') && listenStatusOf(task);
+    const partial = kind === 'partly-listening' && partialPortOf(task);
     return {
       ...fault,
-      severity: serving.tasks.has(task) && !closedRoutedPort(task) ? 'warning' : 'error',
-      since: status || kind === 'not-listening' ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
+      severity:
+        partial || (serving.tasks.has(task) && !closedRoutedPort(task)) ? 'warning' : 'error',
+      since:
+        status || partial || kind === 'not-listening' ? (task.meta?.updatedAt?.getTime() ?? 0) : 0,
       text: `running, but ${faultText(fault)}${status ? `; ${listeningText(status)}` : ''}`,
-      details: [],
+      details: partial ? [`The server is bound to ${partial.address}.`] : [],
       ...adviceFor(context, fault, service),
     };
   });
@@ -35,6 +44,8 @@ function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): Ad
   switch (kind) {
     case 'not-listening':
       return portAdvice(task, service);
+    case 'partly-listening':
+      return partialPortAdvice(task, service);
     case 'port-closed':
       return advise`Restart the service: ${restart}. With a health check, that is automatic.`;
     case 'task-paused':

@@ -5,6 +5,7 @@ import { TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { createdAt } from '../../../model/meta.ts';
 import { enlargeAdvice, findNetwork, isIngress } from '../../../model/networks/networks.ts';
 import { jobObstacle } from '../../../model/services/job-exclusion.ts';
+import { selfCheckAdvice } from '../../../model/specs/self-check.ts';
 import { reasonOf } from '../../../model/tasks/reason.ts';
 import { exhaustedNetworkOf } from '../../../model/tasks/task-addresses.ts';
 import { stateOf } from '../../../model/tasks/tasks.ts';
@@ -104,6 +105,7 @@ export function startProblem({ tx, now }: Context, task: Task): SlotProblem {
     text: `not running yet: ${text}`,
     details: hasProgress ? [message] : [],
     advice: isSlow ? advice : '',
+    ...(service && stateOf(task) === TaskState.STARTING && selfCheckAdvice(task, service)),
     culprit: stateOf(task) === TaskState.STARTING ? 'application' : 'platform',
   };
 }

@@ -14,7 +14,8 @@ import {
 import { ResourceType } from '../../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { owningStack } from '../../../model/owners.ts';
-import { hasEnded, stateOf } from '../../../model/tasks/tasks.ts';
+import { hasOneReplica } from '../../../model/specs/modes.ts';
+import { hasEnded, isRunnable, stateOf } from '../../../model/tasks/tasks.ts';
 import type { ReadTx, Store, StoreChange } from '../../../store/types.ts';
 import { reserveTaskOf } from './reserve-task.ts';
 
@@ -62,12 +63,12 @@ export class AssignmentSet {
   #assign(tx: ReadTx, stored: Task, changes: AssignmentChange[]): void {
     const sent = this.#sent.get(stored.id);
     const order = sent?.desiredState === stored.desiredState ? stored : this.#orderOf(tx, stored);
-    const task = withOwner(tx, order, sent);
+    const task = withServiceFacts(tx, order, sent);
     if (!hasEnded(task)) this.#hold(tx, task, changes);
     else this.#release(task.id, changes);
     this.#sent.set(task.id, task);
     // The node is where status comes from: it need not hear its own words again.
-    if (sent && sent.owner === task.owner && sameOrder(sent, task)) return;
+    if (sent && sameOrder(sent, task)) return;
     changes.push(change(Action.UPDATE, { $case: 'task', task }));
   }
 
@@ -117,17 +118,24 @@ export function belongsTo(nodeId: string, task: Task): boolean {
   return task.nodeId === nodeId && stateOf(task) >= TaskState.ASSIGNED;
 }
 
-/** The owner decides who may read the task's log once its service is removed. */
-function withOwner(tx: ReadTx, task: Task, sent: Task | undefined): Task {
+/** Adds the fields that only assignments have. The owner outlasts the service: it decides who may read the log. */
+function withServiceFacts(tx: ReadTx, task: Task, sent: Task | undefined): Task {
   const service = tx.get('service', task.serviceId);
   const owner = service ? owningStack('service', service) : sent?.owner;
-  return owner ? { ...task, owner } : task;
+  const owned = owner ? { ...task, owner } : task;
+  // The names that a one-off job resolves are those of the service that it runs beside.
+  const isSoleReplica =
+    task.networks.length > 0 && !task.oneOff && hasOneReplica(service?.spec) && isRunnable(task);
+  return isSoleReplica ? { ...owned, isSoleReplica } : owned;
 }
 
-/** The tasks of a service that `change` hands to another owner. */
-export function handedOverTasks(store: Pick<Store, 'view'>, change: StoreChange): readonly Task[] {
+/** The tasks for which `change` alters the result of `withServiceFacts`. */
+export function tasksToResend(store: Pick<Store, 'view'>, change: StoreChange): readonly Task[] {
   if (change.kind !== 'service' || change.type !== 'update') return [];
-  if (owningStack('service', change.old) === owningStack('service', change.object)) return [];
+  const isSame =
+    owningStack('service', change.old) === owningStack('service', change.object) &&
+    hasOneReplica(change.old.spec) === hasOneReplica(change.object.spec);
+  if (isSame) return [];
   return store.view((tx) => tx.find('task', { serviceId: change.object.id }));
 }
 
@@ -135,6 +143,7 @@ export function handedOverTasks(store: Pick<Store, 'view'>, change: StoreChange)
 function sameOrder(a: Task, b: Task): boolean {
   if (a === b) return true;
   if (a.desiredState !== b.desiredState) return false;
+  if (a.owner !== b.owner || a.isSoleReplica !== b.isSoleReplica) return false;
   const keys = Object.keys(a) as (keyof Task)[];
   return keys.every(
     (key) =>

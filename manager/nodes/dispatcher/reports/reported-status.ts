@@ -44,6 +44,7 @@ export function reportedStatus(
     !sidecar &&
     !container?.listening &&
     !container?.anyPort &&
+    !container?.partialPort &&
     !container?.ephemeralVolume &&
     !container?.sidecars;
   if (!isShort && sizeOf({ container, portStatus, sidecar }) > BYTES_MAX) {

@@ -87,10 +87,15 @@ export class StatusQueue {
           if (!storesListening)
             container = { ...container, listening: undefined, ephemeralVolume: undefined };
         }
-        if (container?.hasPeers || container?.anyPort) {
+        if (container?.hasPeers || container?.anyPort || container?.partialPort) {
           storesReleases ??= supportsLevel(tx, RELEASES_FEATURE_LEVEL);
           if (!storesReleases)
-            container = { ...container, hasPeers: undefined, anyPort: undefined };
+            container = {
+              ...container,
+              hasPeers: undefined,
+              anyPort: undefined,
+              partialPort: undefined,
+            };
         }
         const status = { ...report.status, container, appliedBy: this.#appliedBy, appliedAt };
         write(tx, { ...report, status });

@@ -59,6 +59,7 @@ export function convertService(
   const image = writtenImage(scope);
   const { serviceLabels, containerLabels } = extensionLabels(scope);
   const Labels = stackLabels(stack, {
+    ...networks.primaryLabel(scope),
     ...service.deploy?.labels,
     ...serviceLabels,
     ...routeLabels(scope),

@@ -65,6 +65,7 @@ test("only a proxy's connections delay the stop signal, and at most until the ti
   });
   const sandbox = {
     netns: 'task',
+    hostnameAddresses: [],
     ingress: { config, address, ifname: 'eth0', mac: '', gateway: '' },
   };
   const delayMs = async (peer: string, openMs: number): Promise<number> => {

@@ -25,6 +25,7 @@ export class AgentWorld {
   readonly warnings: string[] = [];
   readonly netCalls: string[] = [];
   /** By task, the key that its last grant is signed with. */
+  soleReplicas: readonly string[] = [];
   stackNames: readonly StackNames[] = [];
   grantSource = (_taskId: string, _networkId: string) => '';
   readonly grants = new Map<string, string>();
@@ -133,6 +134,7 @@ export class AgentWorld {
           },
           openRequests: () => 0,
           hasPeers: () => false,
+          partialPort: () => undefined,
           setBackup: (_id, isBackup) => {
             this.isBackup = isBackup;
           },
@@ -141,6 +143,9 @@ export class AgentWorld {
             if (this.enableError) throw this.enableError;
           },
           setDataPathPort: async () => undefined,
+          setSoleReplicas: (taskIds) => {
+            this.soleReplicas = taskIds;
+          },
           setStackNames: (stacks) => {
             this.stackNames = stacks;
           },

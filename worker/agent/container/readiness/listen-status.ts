@@ -1,11 +1,8 @@
 import { FINDING_LIMITS } from '../../../../common/limits/findings.ts';
 import { isLoopback } from '../../../../common/net/loopback.ts';
-import { openedPorts } from '../../../../common/workloads/tasks/listening.ts';
+import { EPHEMERAL_PORT_MIN, openedPorts } from '../../../../common/workloads/tasks/listening.ts';
 import type { Listener } from '../../../../netdriver/index.ts';
 import type { ListenStatus } from '../../../../proto/gen/swarm/types.ts';
-
-/** The start of Linux's default `ip_local_port_range`. */
-const EPHEMERAL_PORT_MIN = 32_768;
 
 export interface Sample {
   /** The watched target ports. */

@@ -127,3 +127,23 @@ test('a timeout of the wait for any port is a warning, without an alert', async 
     assert.deepEqual(await world.after(600), []);
   }
 });
+
+test('a port on only some networks is a warning, and no outage', async (t) => {
+  const world = await running(t, OPEN);
+  const partialPort = {
+    port: '80/tcp',
+    address: '10.0.0.5',
+    closedNetworks: ['back'],
+    isIngressAddress: true,
+  };
+  const status = TaskStatus.fromPartial({
+    state: TaskState.RUNNING,
+    container: { listening: OPEN, partialPort },
+  });
+  await world.patch('task', 'task1', { status });
+  assert.deepEqual(await verdict(world), [true, 'warning partly-listening']);
+  const [finding] = (await world.why('web')).findings;
+  assert.match(finding!.summary, /not reachable on 80\/tcp from network back$/);
+  assert.match(finding!.advice, /a restart is enough/);
+  assert.deepEqual(await world.after(600), []);
+});
