@@ -1,6 +1,6 @@
 import type { LimitTable } from './limit.ts';
 
-/** Limits of `stack run`, `stack pull` and `stack down --volumes`. */
+/** Limits of `stack run`, `stack pull`, `--prune` and `stack down --volumes`. */
 export const STACK_COMMAND_LIMITS = {
   oneOffs: {
     subject: 'one-off jobs of a stack',
@@ -21,6 +21,10 @@ export const STACK_COMMAND_LIMITS = {
     subject: 'time that a task of stack run may wait for a node',
     max: 30,
     unit: 'seconds',
+  },
+  formerVips: {
+    subject: 'pruned services of a network that get their VIP back when they return',
+    max: 32,
   },
   pullConstraints: { subject: 'placement constraints of a pull', max: 1_000 },
   volumes: { subject: 'volumes that one request removes; swarmctl sends several', max: 20 },

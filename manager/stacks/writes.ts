@@ -24,6 +24,7 @@ import { nameOf } from '../model/specs/specs.ts';
 import { serviceOf } from '../model/specs/stack-content.ts';
 import { stackOf } from '../store/index-keys.ts';
 import type { WriteTx } from '../store/types.ts';
+import { rememberVips } from '../workloads/allocator/former-vips.ts';
 import { insertNetwork } from '../workloads/networks/operations.ts';
 import { advanced } from '../workloads/releases/apply.ts';
 import { putFile } from '../workloads/secrets/operations.ts';
@@ -81,12 +82,7 @@ export function writeStep(
   const entry = withoutEntryRoutes(planned, lost);
   if (step.type === 'remove-replaced') {
     if (entry.replacedIds.length > 0) context.policy?.authorizeService(tx, entry);
-    for (const id of entry.replacedIds) {
-      const service = tx.get('service', id);
-      if (!service) continue;
-      tx.remove('service', id);
-      if (!context.policy) revokeGrants(tx, service);
-    }
+    for (const id of entry.replacedIds) pruneService(tx, id, !context.policy);
     return;
   }
   const current = findOwned(tx, context.stack, 'service', nameOf(entry.service?.spec));
@@ -138,6 +134,15 @@ export function writeStep(
   }
   consumePreStart(context, tx, entry);
   writeStopped(context, tx, entry, current);
+}
+
+/** An admin's prune also ends the service's volume grants. */
+export function pruneService(tx: WriteTx, id: string, isByAdmin: boolean): void {
+  const service = tx.get('service', id);
+  if (!service) return;
+  tx.remove('service', id);
+  rememberVips(tx, service);
+  if (isByAdmin) revokeGrants(tx, service);
 }
 
 /** An on-demand service is created stopped. A deploy of any other starts it. */

@@ -1,6 +1,5 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
-import { revokeGrants } from '../../admission/service/volumes/access.ts';
 import type { OwnedKind } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs/specs.ts';
 import type { Store } from '../../store/types.ts';
@@ -8,6 +7,7 @@ import { garbageOf, isInUse, type ObjectRef, SHARED_KINDS } from '../leftovers.t
 import type { StackContext } from '../new-revision.ts';
 import { ownMembers } from '../ownership.ts';
 import { isLingering } from '../progress.ts';
+import { pruneService } from '../writes.ts';
 
 /** Leaves the networks, secrets and configs that are in use. */
 export function removeUnused(store: Store, objects: readonly ObjectRef[]): Promise<void> {
@@ -16,18 +16,12 @@ export function removeUnused(store: Store, objects: readonly ObjectRef[]): Promi
   });
 }
 
-/** An admin's prune also ends the volume grants of these services. */
 export function pruneServices(
   store: Store,
   { spec }: Stack,
   services: readonly ObjectRef[],
 ): Promise<void> {
-  return store.batch(services, (tx, { id }) => {
-    const service = tx.get('service', id);
-    if (!service) return;
-    tx.remove('service', id);
-    if (!spec?.caller) revokeGrants(tx, service);
-  });
+  return store.batch(services, (tx, { id }) => pruneService(tx, id, !spec?.caller));
 }
 
 export async function collectGarbage(

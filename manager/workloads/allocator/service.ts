@@ -16,6 +16,7 @@ import { networksOf } from '../../model/specs/specs.ts';
 import { isSameEndpointSpec } from '../../store/encoding/shared-parts.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { heldAddressOf, takeAddresses, takeRequested } from './addresses.ts';
+import { formerVip } from './former-vips.ts';
 import { allocatePorts, hasIngressPorts } from './ports.ts';
 
 /**
@@ -41,7 +42,12 @@ export function allocateService(tx: WriteTx, service: Service): Service {
       return { networkId: network.id, addr };
     }
     const kept = held.find(({ networkId, addr }) => networkId === network.id && addr !== '');
-    return kept ?? { networkId: network.id, addr: takeVirtualIp(tx, network) };
+    return (
+      kept ?? {
+        networkId: network.id,
+        addr: formerVip(tx, service, network.id) ?? takeVirtualIp(tx, network),
+      }
+    );
   });
   return { ...service, endpoint: { spec: service.spec?.endpoint, ports, virtualIps } };
 }

@@ -136,6 +136,14 @@ describe('the site check', { skip: noLab, concurrency: 3 }, () => {
     await stack.assertServes(site, '/api/1');
   });
 
+  test('rolls back the prune of an upstream, whose address nginx has resolved once', async (t) => {
+    const stack = new SiteStack(t, lab, 'pruned');
+    passed(await stack.deploy(FIRST_SITE));
+    const pruned = { ...FIRST_SITE, isAppRemoved: true };
+    failed(stack, await stack.deploy(pruned, '--rollback-on-failure'));
+    await stack.assertServes(FIRST_SITE);
+  });
+
   test('fails a restore from before a password change', async (t) => {
     const stack = new SiteStack(t, lab, 'restored');
     const changePassword = async () =>

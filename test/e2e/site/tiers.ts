@@ -16,6 +16,7 @@ export interface Settings {
   readonly app?: Readonly<Record<string, string | number>>;
   /** A `NAME=VALUE` of PostgreSQL. */
   readonly postgres?: string;
+  readonly isAppRemoved?: boolean;
   readonly isDbRemoved?: boolean;
 }
 
@@ -53,7 +54,7 @@ export function composeFileOf(name: string, site: Site): object {
     configs: [{ source: 'nginx', target: '/etc/nginx/nginx.conf' }],
     'x-routes': [`${name}.test:80,tls=off${site.routeOptions ?? ''}`],
     // nginx exits if the name of its upstream does not resolve.
-    depends_on: { app: { condition: 'service_healthy' } },
+    depends_on: site.isAppRemoved ? {} : { app: { condition: 'service_healthy' } },
     stop_grace_period: '2s',
     deploy: { ...START_FIRST, labels: TIMEOUTS },
   };
@@ -79,7 +80,7 @@ export function composeFileOf(name: string, site: Site): object {
   };
   return {
     name,
-    services: { proxy, app, ...(!site.isDbRemoved && { db }) },
+    services: { proxy, ...(!site.isAppRemoved && { app }), ...(!site.isDbRemoved && { db }) },
     configs: { nginx: { content: nginxConfigOf(site) }, app: { content: APPLICATION } },
     secrets: { password: { file: 'password' } },
     volumes: { data: {} },

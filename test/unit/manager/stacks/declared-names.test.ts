@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VIP_OPTION } from '../../../../common/docker/networks/network-options.ts';
 import { NetworkSpec, ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
 import { resolveInStore } from '../../../support/store-dns.ts';
 import { StackBench } from './bench.ts';
@@ -29,4 +30,25 @@ test('a name is reserved from before the rollout creates its service until it is
   assert.deepEqual(ask('app_web'), ['blog_db']);
   await bench.rollback();
   assert.deepEqual(ask('app_web'), ['app_db']);
+});
+
+test('a pruned service returns with the VIP that its clients have resolved, unless that is taken', async (t) => {
+  const bench = await StackBench.start(t);
+  const vipOf = (key: string) =>
+    bench.service(key)?.endpoint?.virtualIps[0]?.addr ?? assert.fail(key);
+  await bench.deploy([service('web'), service('db')]);
+  const vip = vipOf('db');
+  await bench.deploy([service('web'), service('new')], { prune: true });
+  await bench.rollback();
+  assert.equal(vipOf('db'), vip);
+
+  await bench.deploy([service('web')], { prune: true });
+  const fixed = service('fixed');
+  Object.assign(fixed.spec?.task?.networks[0]?.driverAttachmentOpts ?? {}, {
+    [VIP_OPTION]: vip.split('/')[0],
+  });
+  await bench.deploy([service('web'), fixed]);
+  await bench.deploy([service('web'), fixed, service('db')]);
+  assert.equal(vipOf('fixed'), vip);
+  assert.notEqual(vipOf('db'), vip);
 });
