@@ -1,4 +1,4 @@
-// Which `depends_on` of a stack's service a replacement task must wait for.
+// The `depends_on` of a stack's services, and which of them a replacement task must wait for.
 
 import { groupBy } from '../../common/base/group-by.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
@@ -38,6 +38,12 @@ export interface Dependency {
   readonly condition: Condition;
 }
 
+export interface DependencyEdge {
+  readonly from: string;
+  readonly to: string;
+  readonly condition: Condition;
+}
+
 export interface DependencyWait {
   readonly name: string;
   readonly timeoutMs: number;
@@ -47,18 +53,35 @@ export interface DependencyWait {
 export function dependenciesOf(tx: ReadTx, service: Service): Dependency[] {
   const stack = stackOf('service', service);
   if (!stack) return [];
-  const steps = declaredServices(tx, stack);
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  const own = step.value.get(nameOf(service.spec));
+  const byName = declaredNow(tx, stack);
+  const own = byName.get(nameOf(service.spec));
   if (!own?.dependsOn.length) return [];
-  const declared = new Map([...step.value.values()].map((one) => [one.key, one]));
+  const declared = new Map([...byName.values()].map((one) => [one.key, one]));
   const services = new Map(tx.find('service', { stack }).map((one) => [nameOf(one.spec), one]));
   return own.dependsOn.flatMap(({ key, condition }) => {
     const found = services.get(nameOf(declared.get(key)?.spec));
     if (!found || found.stopped || found.cronStatus || reaches(declared, key, own.key)) return [];
     return { service: found, condition };
   });
+}
+
+/** Every `depends_on` of a stack, by the names of services that need not exist. */
+export function dependencyEdges(tx: ReadTx, stack: string): DependencyEdge[] {
+  const declared = [...declaredNow(tx, stack)];
+  const names = new Map(declared.map(([name, { key }]) => [key, name]));
+  return declared.flatMap(([from, { dependsOn }]) =>
+    dependsOn.flatMap(({ key, condition }) => {
+      const to = names.get(key);
+      return to ? { from, to, condition } : [];
+    }),
+  );
+}
+
+function declaredNow(tx: ReadTx, stack: string): Map<string, StackService> {
+  const steps = declaredServices(tx, stack);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
 }
 
 /** Each revision is free of cycles, but partial deploys combine several. */

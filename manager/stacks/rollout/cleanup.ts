@@ -1,8 +1,9 @@
 import { TimeSlices } from '../../../common/async/time-slices.ts';
 import type { Stack } from '../../../proto/gen/swarm/stacks.ts';
+import { dependencyEdges } from '../../model/dependencies.ts';
 import type { OwnedKind } from '../../model/owners.ts';
 import { nameOf } from '../../model/specs/specs.ts';
-import type { Store } from '../../store/types.ts';
+import type { ReadTx, Store } from '../../store/types.ts';
 import { garbageOf, isInUse, type ObjectRef, SHARED_KINDS } from '../leftovers.ts';
 import type { StackContext } from '../new-revision.ts';
 import { ownMembers } from '../ownership.ts';
@@ -36,7 +37,7 @@ export async function collectGarbage(
   await removeUnused(store, garbage);
 }
 
-/** Removes the services, then the rest once their tasks have stopped. Resolves with false until then. */
+/** Removes the services, dependents first, then the rest once their tasks have stopped. Resolves with false until then. */
 export async function removeAll(
   store: Store,
   stack: Stack,
@@ -47,9 +48,31 @@ export async function removeAll(
     store
       .view((tx) => (kind === 'service' ? tx.find(kind, by) : ownMembers(tx, by.stack, kind)))
       .map(({ id }) => ({ kind, id }));
-  await removeUnused(store, objectsOf('service'));
+  const awaited = new Set(waitsForTasks ? store.view((tx) => stillNeeded(tx, by.stack)) : []);
+  await removeUnused(
+    store,
+    objectsOf('service').filter(({ id }) => !awaited.has(id)),
+  );
+  if (awaited.size > 0) return false;
   const hasTasks = store.view((tx) => tx.find('task', by).some((task) => isLingering(tx, task)));
   if (hasTasks && waitsForTasks) return false;
   await removeUnused(store, [...SHARED_KINDS.flatMap(objectsOf), { kind: 'stack', id: stack.id }]);
   return true;
+}
+
+/** The IDs of the services that a dependent may still use: a worker flushes to its database as it stops. */
+function stillNeeded(tx: ReadTx, stack: string): string[] {
+  const services = tx.find('service', { stack });
+  const stopping = tx.find('task', { stack }).filter((task) => isLingering(tx, task));
+  const alive = new Set([
+    ...services.map(({ spec }) => nameOf(spec)),
+    ...stopping.map((task) => task.serviceAnnotations?.name),
+  ]);
+  const used = new Set(
+    dependencyEdges(tx, stack).flatMap(({ from, to }) => (alive.has(from) ? to : [])),
+  );
+  const needed = services.filter(({ spec }) => used.has(nameOf(spec)));
+  // Partial deploys can leave a cycle.
+  const isCycle = needed.length === services.length && stopping.length === 0;
+  return isCycle ? [] : needed.map(({ id }) => id);
 }

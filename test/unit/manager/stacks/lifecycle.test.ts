@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { deferred } from '../../../../common/async/deferred.ts';
 import { slotVolumeName } from '../../../../common/data/names.ts';
 import { CRON_LABELS } from '../../../../common/formats/cron/labels.ts';
 import { removableVolume } from '../../../../manager/data/records/stack-volumes.ts';
@@ -375,4 +376,23 @@ test('an on-demand deploy starts nothing, and a rollback still undoes the last r
   await bench.deploy([{ ...service('tool'), isOnDemand: true }], { only: ['tool'] });
   await bench.rollback();
   assert.deepEqual(bench.images, ['one', 'two', 'one']);
+});
+
+test('a removal stops a service only after its dependents have stopped', async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const [{ engine } = assert.fail()] = bench.plane.nodes;
+  await bench.deploy([
+    service('db'),
+    service('worker', { needs: { db: 'started' } }),
+    service('web', { needs: { worker: 'started' } }),
+    service('alone'),
+  ]);
+  const stopped = deferred<void>();
+  engine.slowStop = stopped.promise;
+  await bench.plane.control.removeStack({ name: 'app' });
+  await bench.plane.run(5_000);
+  const left = bench.names('service');
+  stopped.resolve();
+  assert.deepEqual(left, ['app_db', 'app_worker']);
+  assert.ok((await bench.until(() => !bench.stack)) < 30_000);
 });
