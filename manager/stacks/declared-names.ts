@@ -1,9 +1,13 @@
-import { append } from '../../common/base/group-by.ts';
+import { append, groupBy } from '../../common/base/group-by.ts';
 import { isShortName } from '../../common/workloads/service-names.ts';
 import type { ServiceNames, StackNames } from '../../proto/gen/swarm/dns.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import { Stack_State as State } from '../../proto/gen/swarm/stacks.ts';
+import {
+  StackDependency_Condition as Condition,
+  Stack_State as State,
+} from '../../proto/gen/swarm/stacks.ts';
+import { dependencyEdges } from '../model/dependencies.ts';
 import { deployerNamesOn, hostnameOf } from '../model/networks/dns-names.ts';
 import { findNetwork } from '../model/networks/networks.ts';
 import { nameOf, networksOf } from '../model/specs/specs.ts';
@@ -25,10 +29,18 @@ export function declaredNames(tx: ReadTx, stack: string): StackNames {
         (ownNetworks.get(alias) ?? []).every((id) => id === attachment.target),
     );
   };
+  const started = groupBy(
+    dependencyEdges(tx, stack).filter(({ condition }) => condition === Condition.STARTED),
+    ({ from }) => from,
+  );
+  const withDependencies = (names: ServiceNames): ServiceNames => {
+    const services = started.get(names.name)?.map(({ to }) => to);
+    return services ? { ...names, startsAfter: { services } } : names;
+  };
   const all = [
     ...services.map((service) => serviceNames(tx, service.spec, sharedBy(service))),
     ...plannedSpecs(tx, stack).map((spec) => serviceNames(tx, spec, () => [])),
-  ];
+  ].map(withDependencies);
   // Sorted and without repetition, so that most writes of a rollout change nothing.
   const unique = new Map(all.map((names) => [JSON.stringify(names), names]));
   return { stack, services: [...unique.keys()].sort().flatMap((key) => unique.get(key) ?? []) };

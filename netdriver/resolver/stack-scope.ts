@@ -25,6 +25,7 @@ export class StackScope implements Selection {
   readonly id = `stack ${++scopeCount}`;
   readonly #services = new Set<string>();
   readonly #networks = new Map<string, Declared>();
+  readonly #dependencies = new Map<string, Selection>();
 
   /** Shared by the stack's containers, and with it the tables that were built for it. */
   static of(names: StackNames): StackScope {
@@ -34,7 +35,9 @@ export class StackScope implements Selection {
   }
 
   private constructor({ stack, services }: StackNames) {
-    for (const { name, hostname, networks } of services) {
+    for (const { name, hostname, networks, startsAfter } of services) {
+      if (startsAfter)
+        this.#dependencies.set(name, vipsOf(`${this.id} after ${name}`, startsAfter.services));
       this.#services.add(name);
       for (const { network, aliases, shared } of networks) {
         const declared = this.#networks.get(network) ?? nothingDeclared();
@@ -66,6 +69,11 @@ export class StackScope implements Selection {
       : undefined;
   }
 
+  /** The VIPs of the services after whose mere start `service` starts. */
+  dependenciesOf(service: string): Selection | undefined {
+    return this.#dependencies.get(service);
+  }
+
   /** How the stack declares a queried name on one of `networks`, by default on any. */
   declaration(
     name: string,
@@ -79,6 +87,17 @@ export class StackScope implements Selection {
     });
     return DECLARATIONS.find((kind) => found.includes(kind));
   }
+}
+
+/** An unready task counts like one that drains: it gives its service's names the VIP, and nothing else. */
+function vipsOf(id: string, services: readonly string[]): Selection {
+  return {
+    id,
+    pick: ({ ip, service }) =>
+      service?.virtualIp && services.includes(service.name)
+        ? { ip, names: [], service: { ...service, disabled: true } }
+        : undefined,
+  };
 }
 
 function declarationIn(declared: Declared, name: string): Declaration | undefined {

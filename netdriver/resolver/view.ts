@@ -1,7 +1,7 @@
 import type { Question } from 'dns-packet';
 import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
-import { hasName, subjectOf } from './answer.ts';
+import { hasName, subjectOf, withoutNetwork } from './answer.ts';
 import type { Upstream } from './forwarder.ts';
 import type { HostResolvConf } from './host-resolv-conf.ts';
 import { linkTable, type NameTable } from './name-table.ts';
@@ -28,6 +28,7 @@ export interface Asker {
   readonly networks: readonly AskerNetwork[];
   /** Of the stack whose task it is. */
   readonly stack?: StackNames | undefined;
+  readonly service?: string | undefined;
 }
 
 export interface AskerNetwork {
@@ -64,7 +65,7 @@ export function viewOf(
  * All are of the first selection that has the name, so that A and AAAA never lead to different stacks.
  */
 export function visibleTables(
-  { networks, stack }: Pick<Asker, 'networks' | 'stack'>,
+  { networks, stack, service = '' }: Pick<Asker, 'networks' | 'stack' | 'service'>,
   tableOf: TableSource,
   question: Question,
 ): NameTable[] {
@@ -92,7 +93,12 @@ export function visibleTables(
     const selected = tables.map(({ table }) => table.select(selection));
     if (hasName(selected, name)) return [...linked, ...selected];
   }
-  return linked;
+  // nginx exits if its upstream has no address yet.
+  const dependencies = stack && StackScope.of(stack).dependenciesOf(service);
+  const started = dependencies ? tables.map(({ table }) => table.select(dependencies)) : [];
+  const hasVip = (table: NameTable) =>
+    [name, withoutNetwork(name, table)].some((one) => table.stable.has(one));
+  return [...linked, ...started.filter(hasVip)];
 }
 
 /** A name that the asker's stack declares never falls through to another stack's alias. */

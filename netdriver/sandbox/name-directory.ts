@@ -169,7 +169,7 @@ export function askerOf(sandbox: Sandbox): Asker {
         },
       }),
   }));
-  return { netns, dns: config.dns, isInternal, networks, stack };
+  return { netns, dns: config.dns, isInternal, networks, stack, service: sandbox.serviceName };
 }
 
 /** The ingress network and the default bridge have no names. */

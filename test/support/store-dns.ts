@@ -26,9 +26,9 @@ import { seededRandom } from './seeded-random.ts';
 
 /**
  * The sorted names of the services whose addresses a task of the service `asker` gets for `name`; empty if
- * the query is forwarded. Each service counts as one ready task in slot 1, or none if it is scaled to 0.
+ * the query is forwarded. Each service counts as one task in slot 1, or none if it is scaled to 0.
  */
-export function resolveInStore(tx: ReadTx, asker: string, name: string): string[] {
+export function resolveInStore(tx: ReadTx, asker: string, name: string, unready = false): string[] {
   const [service] = tx.find('service', { name: asker });
   assert.ok(service, `no service ${asker}`);
   const stackName = stackOf('service', service);
@@ -36,7 +36,11 @@ export function resolveInStore(tx: ReadTx, asker: string, name: string): string[
   const networks = networksOf(service.spec).map(({ target: id }) => ({ id, driver: 'overlay' }));
   const holders = new Map<string, string>();
   const question: Question = { name, type: 'A' };
-  const tables = visibleTables({ networks, stack }, (id) => tableOf(tx, id, holders), question);
+  const tables = visibleTables(
+    { networks, stack, service: asker },
+    (id) => tableOf(tx, id, holders, unready),
+    question,
+  );
   const result = resolveQuery(question, {
     tables,
     random: seededRandom(1),
@@ -48,12 +52,17 @@ export function resolveInStore(tx: ReadTx, asker: string, name: string): string[
 }
 
 /** Adds the network's addresses to `holders`. */
-function tableOf(tx: ReadTx, id: string, holders: Map<string, string>): NetworkTable | undefined {
+function tableOf(
+  tx: ReadTx,
+  id: string,
+  holders: Map<string, string>,
+  unready: boolean,
+): NetworkTable | undefined {
   const network = tx.get('network', id);
   if (!network) return undefined;
   const groups = tx.find('service', { networkId: id }).map((service) => {
     const address = `198.18.${holders.size >> 8}.${holders.size & 255}`;
-    const endpoints = endpointsOf(service, network, address);
+    const endpoints = endpointsOf(service, network, address).map((one) => ({ ...one, unready }));
     for (const ip of [address, endpoints[0]?.service?.virtualIp])
       if (ip) holders.set(ip, nameOf(service.spec));
     return { id: service.id, endpoints };

@@ -73,6 +73,7 @@ const resolver = is.object<HeldResolver>({
     netns: is.string,
     dns,
     isInternal: is.boolean,
+    service: is.optional(is.string),
     networks: is.listOf(
       is.object<AskerNetwork>({
         id: is.string,
@@ -88,6 +89,7 @@ const serviceNames = is.object<ServiceNames>({
   networks: is.listOf(
     is.object<NetworkAliases>({ network: is.string, aliases: strings, shared: strings }),
   ),
+  startsAfter: is.optional(is.object({ services: strings })),
 });
 const storedStack = is.object<StoredStack>({
   names: is.object<StackNames>({ stack: is.string, services: is.listOf(serviceNames) }),

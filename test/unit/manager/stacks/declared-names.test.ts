@@ -52,3 +52,17 @@ test('a pruned service returns with the VIP that its clients have resolved, unle
   assert.equal(vipOf('fixed'), vip);
   assert.notEqual(vipOf('db'), vip);
 });
+
+test('an unready service has a name only for those that start after it', async (t) => {
+  const bench = await StackBench.start(t);
+  await bench.deploy([
+    service('api'),
+    service('proxy', { needs: { api: 'started' } }),
+    service('other'),
+  ]);
+  const ask = (asker: string, name: string) =>
+    bench.plane.store.view((tx) => resolveInStore(tx, asker, name, true));
+  for (const name of ['api', 'app_api', 'api.app_default'])
+    assert.deepEqual([ask('app_proxy', name), ask('app_other', name)], [['app_api'], []], name);
+  assert.deepEqual([ask('app_proxy', 'tasks.api'), ask('app_proxy', 'other')], [[], []]);
+});

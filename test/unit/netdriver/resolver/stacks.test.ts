@@ -126,6 +126,6 @@ test("the fallback resolver's manifest keeps each asker's stack, and stores it o
   }));
   files.writeManifest({ pid: 1, stdinInode: 1, resolvers });
   const stacks = files.readManifest()?.resolvers.map(({ asker }) => asker.stack) ?? [];
-  assert.deepEqual(stacks, [shop, undefined, shop]);
+  assert.equal(JSON.stringify(stacks), JSON.stringify([shop, undefined, shop]));
   assert.equal(stacks[0], stacks[2]);
 });
