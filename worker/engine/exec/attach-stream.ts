@@ -77,6 +77,13 @@ export class AttachStream extends Duplex implements OutputSink {
     this.#wake();
   }
 
+  /** Ends with an error. As in Docker, it goes to stdout even if the client did not attach that. */
+  fail({ message }: Error): void {
+    const line = Buffer.from(`${message}\r\n`);
+    if (!this.#ended) this.push(this.#init.terminal ? line : frame('stdout', line));
+    this.finish();
+  }
+
   override _read(): void {
     this.#wake();
   }
@@ -113,4 +120,20 @@ export class AttachStream extends Duplex implements OutputSink {
   #wake(): void {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
+}
+
+/** A stream of no process, which carries only an error. */
+export function failedStream(error: Error, terminal: boolean): AttachStream {
+  const stream = new AttachStream({
+    stdin: undefined,
+    stdout: false,
+    stderr: false,
+    terminal,
+    detachKeys: [],
+    closesStdin: false,
+    onDetach: () => {},
+    onClose: () => {},
+  });
+  stream.fail(error);
+  return stream;
 }

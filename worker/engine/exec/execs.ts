@@ -28,7 +28,7 @@ import { StdinGate } from '../state/stdin-gate.ts';
 import type { ContainerTable } from '../state/table.ts';
 import type { WriteGate } from '../state/write-gate.ts';
 import type { ExecConfig, ExecInspect, ExecStartOptions } from '../types.ts';
-import { AttachStream } from './attach-stream.ts';
+import { AttachStream, failedStream } from './attach-stream.ts';
 import { parseDetachKeys } from './detach-keys.ts';
 
 /** The exit code of a failed exec that the program did not cause. */
@@ -110,22 +110,22 @@ export class Execs {
   async start(id: string, options: ExecStartOptions): Promise<Duplex | undefined> {
     const exec = this.#get(id);
     const entry = this.#parts.table.get(exec.containerId);
-    if (exec.state !== 'created') {
-      const message =
-        exec.state === 'running'
-          ? `Exec ${id} is already running`
-          : `Error: Exec command ${id} has already run`;
-      throw conflict(message);
-    }
     mustRun(entry);
+    const terminal = options.tty ?? exec.config.Tty ?? false;
+    if (exec.state !== 'created') {
+      const state = exec.state === 'running' ? 'is already running' : 'has already run';
+      const error = conflict(`Error: Exec command ${id} ${state}`);
+      if (options.detach) throw error;
+      // Compose starts each exec twice, and relies on Docker's 200 for the second start.
+      return failedStream(error, terminal);
+    }
     checkConsoleSize('ConsoleSize', options.consoleSize);
     if (options.consoleSize) exec.config = { ...exec.config, ConsoleSize: options.consoleSize };
     exec.state = 'running';
-    const terminal = options.tty ?? exec.config.Tty ?? false;
     const stream = options.detach ? undefined : this.#stream(entry, exec, terminal);
     if (stream) exec.output.add(stream);
     this.#event(entry, exec, 'exec_start');
-    exec.launched = this.#launch(entry, exec);
+    exec.launched = this.#launch(entry, exec, stream);
     if (!stream) await exec.launched;
     exec.launched.catch(() => {});
     return stream;
@@ -232,7 +232,11 @@ export class Execs {
   }
 
   /** Resolves when the process runs; `ended` never rejects. */
-  async #launch(entry: ContainerEntry, exec: Exec): Promise<{ ended: Promise<void> }> {
+  async #launch(
+    entry: ContainerEntry,
+    exec: Exec,
+    client?: AttachStream,
+  ): Promise<{ ended: Promise<void> }> {
     const { tasks } = this.#parts.runtime;
     const { id } = exec;
     const run = mustRun(entry);
@@ -257,7 +261,7 @@ export class Execs {
       if (prepared) await tasks.soon(entry.id, tasks.delete(entry.id, id)).catch(() => {});
       const failure = execError(error);
       await io.remove();
-      exec.output.push('stdout', Buffer.from(`${failure.message}\r\n`));
+      client?.fail(failure);
       this.#over(entry, exec, startFailureCode(failure.message, CANNOT_EXEC));
       throw failure;
     }

@@ -35,6 +35,23 @@ function listed(filters: object): Request {
   return until(inspect('/containers/json', [], query), '0.Id');
 }
 
+/** Starts an exec once in each way, after a first start with `first`. */
+function startedAgain(Cmd: string[], first: object): Request[] {
+  const start = (body: object): Request => ({
+    method: 'POST',
+    path: '/exec/<exec>/start',
+    body,
+    isFacts: true,
+  });
+  return [
+    { ...post('/containers/probe/exec', { Cmd, AttachStderr: true }), save: { exec: 'Id' } },
+    start(first),
+    start({}),
+    start({ Tty: true }),
+    { ...start({ Detach: true }), fails: true },
+  ];
+}
+
 /** How containers stop, restart, log and report their health. */
 export const lifecycleProbes = [
   probe(
@@ -53,6 +70,16 @@ export const lifecycleProbes = [
     post('/containers/probe/restart', undefined, { signal: 'SIGKILL' }),
     post('/containers/probe/stop', undefined, { t: '0' }),
     exited('probe'),
+    discard('probe'),
+  ),
+  probe(
+    'failed exec starts',
+    started('probe'),
+    startedAgain(['nosuch'], {}),
+    startedAgain(['true'], {}),
+    startedAgain(['sleep', '600'], { Detach: true }),
+    post('/containers/probe/pause'),
+    { ...post('/exec/<exec>/start', {}), fails: true },
     discard('probe'),
   ),
   probe(

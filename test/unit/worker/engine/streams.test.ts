@@ -139,12 +139,15 @@ describe('attach, exec and logs', { skip: skipReason }, () => {
   it('tells a command that does not exist on its stream, and by its exit code', async () => {
     const { engine } = lab;
     const id = await sleeper();
-    const execId = await engine.execCreate(id, { Cmd: ['nosuch'], AttachStdout: true });
+    const execId = await engine.execCreate(id, { Cmd: ['nosuch'] });
     const stream = await engine.execStart(execId, { detach: false });
     assert(stream);
     const told = Buffer.concat(await stream.toArray()).toString();
     assert.match(told, /OCI runtime exec failed: exec.*"nosuch": executable file not found.*\r\n$/);
     assert.equal(engine.execInspect(execId).ExitCode, 127);
+    const again = await demultiplexed((await engine.execStart(execId, { detach: false }))!);
+    assert.equal(again.stdout, `Error: Exec command ${execId} has already run\r\n`);
+    await assert.rejects(engine.execStart(execId, { detach: true }), { code: 'SWM_CONFLICT' });
     const detached = await engine.execCreate(id, { Cmd: ['nosuch'] });
     await assert.rejects(engine.execStart(detached, { detach: true }), /"nosuch": executable/);
     await engine.remove(id, { force: true, volumes: true });
