@@ -5,7 +5,7 @@ import { isRouted, routedPortsOf, usesIngress } from '../../common/edge/routed-p
 import { advise } from '../../common/remedies/advise.ts';
 import { isListening } from '../../common/workloads/tasks/listening.ts';
 import type { Service, Task } from '../../proto/gen/swarm/objects.ts';
-import type { PartialPort } from '../../proto/gen/swarm/types.ts';
+import { type PartialPort, TaskReason } from '../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../store/types.ts';
 import { anyPortStatusOf, listenStatusOf } from './listen-wait.ts';
 import { isConntrackFull, isDown } from './nodes/nodes.ts';
@@ -58,16 +58,19 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
   let dropsPackets = false;
   for (const task of all) {
     if (!isRunnable(task) || !isRunning(task) || isDown(tx.get('node', task.nodeId))) continue;
+    const { reason, sidecar } = task.status ?? {};
+    if (reason === TaskReason.RESTARTING) continue;
+    const isPaused = reason === TaskReason.PAUSED;
     const status = listenStatusOf(task);
     const onPath = pathFault(tx, task);
     if (onPath) faults.push({ task, kind: onPath });
-    if (status?.isPaused) faults.push({ task, kind: 'task-paused' });
+    if (isPaused || status?.isPaused) faults.push({ task, kind: 'task-paused' });
     else if (status?.closed.some((port) => status.lost.length > 0 || !isUnrouted(service, port))) {
       faults.push({ task, kind: status.lost.length > 0 ? 'port-closed' : 'not-listening' });
     }
     if (anyPortStatusOf(task)?.hasListened === false) faults.push({ task, kind: 'not-listening' });
     if (partialPortOf(task)) faults.push({ task, kind: 'partly-listening' });
-    if (status && !isListening(status)) continue;
+    if ((isPaused && !sidecar) || (status && !isListening(status))) continue;
     if (onPath) dropsPackets = true;
     else tasks.add(task);
   }
@@ -97,7 +100,7 @@ export function faultText({ kind, task }: Fault): string {
     case 'port-closed':
       return `no longer listening on ${lost.join(', ')}`;
     case 'task-paused':
-      return 'paused';
+      return task.status?.sidecar ? `its sidecar ${task.status.sidecar} is paused` : 'paused';
     case 'overlay-unreachable':
       return 'not reachable from every node: overlay traffic is dropped';
     case 'conntrack-full':

@@ -143,6 +143,7 @@ export class Agent implements AgentApi {
     await this.#volumeReporter.start();
     await this.#worker.start();
     this.#components.netdriver.setSoleReplicas(this.#soleReplicas.restore(this.#worker.tasks()));
+    this.#components.engine.commands.supervisor = this.#worker;
     // The containers were connected with the first ones, whose keys may be forgotten.
     for (const task of this.#worker.tasks()) renewGrants(this.#components.netdriver, task);
     await this.#leaderless?.start();
@@ -158,6 +159,7 @@ export class Agent implements AgentApi {
       await announceLeave({ ...this.#components, ...managers }, this.#sessions.sessionId);
     }
     this.#stopping.abort(new SwarmError('SWM_UNAVAILABLE', 'the agent is stopping'));
+    this.#components.engine.commands.supervisor = undefined;
     this.#grantRenewal.stop();
     this.#volumeReporter.stop();
     this.attacher.stop();

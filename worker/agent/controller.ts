@@ -1,15 +1,31 @@
 import { errorMessage } from '../../common/base/errors.ts';
 import { sidecarText } from '../../common/workloads/tasks/errors.ts';
 import type { Task } from '../../proto/gen/swarm/objects.ts';
-import type { ContainerStatus, PortStatus, TaskStatus } from '../../proto/gen/swarm/types.ts';
+import {
+  type ContainerStatus,
+  type PortStatus,
+  TaskReason,
+  type TaskStatus,
+} from '../../proto/gen/swarm/types.ts';
+import type { StopOptions } from '../engine/types.ts';
 
 export type StartOutcome = 'running' | 'complete';
 
-/** The code of a status's text, and the sidecar that it is about. */
-export type Cause = Pick<TaskStatus, 'reason' | 'sidecar'>;
+/** The code of a status's text, and the sidecar or container that it is about. */
+export type Cause = Pick<TaskStatus, 'reason' | 'sidecar' | 'subject'>;
 
 export interface Note extends Cause {
   readonly message: string;
+}
+
+/** Whether a reason describes the containers' present state, which a new daemon must read again. */
+export function isTransient(reason: TaskReason | undefined): boolean {
+  return (
+    reason === TaskReason.HEALTH_UNKNOWN ||
+    reason === TaskReason.PAUSED ||
+    reason === TaskReason.RESTARTING ||
+    reason === TaskReason.AWAITING_CONTAINER
+  );
 }
 
 /** Reports the task's listening ports, and a new status message if one is given. */
@@ -29,6 +45,11 @@ export interface Controller {
   remove(): Promise<void>;
   /** The managers changed the task. May be called during an operation. */
   update?(task: Task): void;
+  /**
+   * Makes the next `start` or `wait` restart the task's containers; `interrupt` aborts the current one.
+   * Resolves once they have started. Undefined if the task has no process to restart.
+   */
+  restart?(options: StopOptions, interrupt: () => void): Promise<void> | undefined;
   /** Why a pre-stop hook failed, which does not fail the task. */
   stopWarning?(): Error | undefined;
   /** Replaces the status message for as long as it lasts. */

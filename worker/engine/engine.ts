@@ -25,6 +25,7 @@ import { type ProcessTable, processesByPs, processTable } from './container/proc
 import { stopForShutdown } from './container/shutdown.ts';
 import type { AcceptApiConnection } from './container/spec/api-sockets.ts';
 import { statsSample } from './container/stats.ts';
+import { UserCommands } from './container/user-commands.ts';
 import type { BackupJobs } from './data/restic/jobs.ts';
 import type { Restic } from './data/restic/restic.ts';
 import type { VolumeSnapshots } from './data/snapshot/snapshots.ts';
@@ -57,6 +58,8 @@ import type {
   LogLine,
   LogOptions,
   RemoveOptions,
+  RestartMark,
+  StopOptions,
   SwarmAttacher,
 } from './types.ts';
 import { readUsage } from './usage.ts';
@@ -68,6 +71,7 @@ const LAUNCH_WAIT_MS = 5_000;
 type CgroupDriver = 'cgroupfs' | 'systemd';
 
 export class Engine implements EngineApi {
+  readonly commands: UserCommands = new UserCommands(this);
   readonly images: Images;
   readonly builder: Builder;
   readonly buildKit: BuildKit;
@@ -237,6 +241,10 @@ export class Engine implements EngineApi {
     return this.#parts.networking.setCanary(this.#entry(ref), canary);
   }
 
+  async markRestart(ref: string, restart: RestartMark | undefined): Promise<void> {
+    return this.#parts.table.note(this.#entry(ref), { restart });
+  }
+
   async drain(ref: string, timeout: number): Promise<void> {
     return this.#parts.lifecycle.drain(this.#entry(ref), timeout);
   }
@@ -245,14 +253,11 @@ export class Engine implements EngineApi {
     return runHooks(this.#parts, this.#entry(ref), run);
   }
 
-  async stopContainer(
-    ref: string,
-    options: { timeout?: number; signal?: string } = {},
-  ): Promise<boolean> {
+  async stopContainer(ref: string, options: StopOptions = {}): Promise<boolean> {
     return this.#parts.lifecycle.stop(this.#entry(ref), options);
   }
 
-  async restart(ref: string, options: { timeout?: number; signal?: string } = {}): Promise<void> {
+  async restart(ref: string, options: StopOptions = {}): Promise<void> {
     await this.#parts.lifecycle.restart(this.#entry(ref), options);
   }
 

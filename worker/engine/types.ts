@@ -148,6 +148,34 @@ export interface NetworkEndpoint {
   readonly DNSNames: readonly string[] | null;
 }
 
+export interface StopOptions {
+  readonly timeout?: number; // seconds
+  readonly signal?: string;
+}
+
+/** Marks a task's container while the agent restarts it. It survives the daemon, but not a reboot. */
+export interface RestartMark {
+  /** False once the container has started again. */
+  readonly isDue: boolean;
+  readonly stop: StopOptions;
+  /** Applies to the next run. */
+  readonly holdsTraffic: boolean;
+}
+
+/** The agent, which alone starts the containers of tasks. */
+export interface TaskSupervisor {
+  /** Resolves once all containers of that container's task have started again. */
+  restart(container: Container, options: StopOptions): Promise<void>;
+  startRefusal(container: Container): Error;
+}
+
+/** `EngineApi.startContainer` and `restart` for the API's clients, who may not start a task's container. */
+export interface UserCommandsApi {
+  supervisor: TaskSupervisor | undefined;
+  start(ref: string): Promise<boolean>;
+  restart(ref: string, options?: StopOptions): Promise<void>;
+}
+
 /** A container as lists and lookups give it. Immutable. */
 export interface Container {
   readonly id: string;
@@ -167,6 +195,7 @@ export interface Container {
   readonly networks: Readonly<Record<string, NetworkEndpoint>>;
   readonly ports: readonly PortBinding[];
   readonly taskId: string; // '' for standalone containers
+  readonly restart?: RestartMark | undefined;
   /** A request, not the process itself, ended its last run. */
   readonly stoppedByUser?: boolean;
   /** The project files that its start could not update in a seeded volume. */
@@ -293,6 +322,7 @@ export interface EngineApi {
   start(): Promise<void>;
   /** Containers go on running. */
   stop(): Promise<void>;
+  readonly commands: UserCommandsApi;
   readonly images: ImagesApi;
   readonly builder: BuilderApi;
   readonly buildKit: BuildKitApi;
@@ -335,13 +365,14 @@ export interface EngineApi {
   setHostname(ref: string, hostname: string): Promise<void>;
   /** Sets or clears a task's canary mark, also while it runs. */
   setCanary(ref: string, canary: CanaryTask | undefined): Promise<void>;
+  markRestart(ref: string, restart: RestartMark | undefined): Promise<void>;
   /** The part of a stop before the signal: holds service traffic, and waits `timeout` seconds for requests. */
   drain(ref: string, timeout: number): Promise<void>;
   /** Runs the hooks that have not yet succeeded in this container, and throws at the first failure. */
   runHooks(ref: string, run: HookRun): Promise<void>;
   /** Stop signal, then SIGKILL after the grace (seconds). False when it did not run. */
-  stopContainer(ref: string, options?: { timeout?: number; signal?: string }): Promise<boolean>;
-  restart(ref: string, options?: { timeout?: number; signal?: string }): Promise<void>;
+  stopContainer(ref: string, options?: StopOptions): Promise<boolean>;
+  restart(ref: string, options?: StopOptions): Promise<void>;
   kill(ref: string, signal?: string): Promise<void>;
   pause(ref: string): Promise<void>;
   unpause(ref: string): Promise<void>;

@@ -18,6 +18,7 @@ export type FindingKind =
   | 'slow-start'
   | 'awaiting-port'
   | 'awaiting-dependency'
+  | 'awaiting-container'
   | 'task-state-unknown'
   | 'health-unknown'
   // Tasks that run, and do not answer.
@@ -132,6 +133,7 @@ export const START_BLOCKERS: readonly FindingKind[] = [
   'unschedulable',
   'unallocated',
   'slow-start',
+  'awaiting-container',
   'task-rejected',
   'volume-unavailable',
   'volume-held',

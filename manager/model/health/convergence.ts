@@ -354,7 +354,7 @@ function waitingFor(
   }
   const task = tasks.findLast((one) => isRunnable(one) && stateOf(one) < TaskState.RUNNING);
   if (!task) return { state: 'updating' };
-  if (reasonOf(task) === TaskReason.AWAITING_PORT)
+  if ([TaskReason.AWAITING_PORT, TaskReason.AWAITING_CONTAINER].includes(reasonOf(task)))
     return { state: 'updating', message: task.status?.message };
   const exited = tasks.findLast((one) => one.slot === task.slot && endedByItself(one));
   if (exited && task.desiredState === TaskState.READY) {

@@ -38,6 +38,7 @@ export const KINDS: Readonly<Record<FindingKind, KindRule>> = {
   'slow-start': application,
   'awaiting-port': { ...application, isTransient: true, actions: ['rollback'] },
   'awaiting-dependency': { ...platform, isTransient: true },
+  'awaiting-container': { ...platform, isTransient: true },
   'task-state-unknown': { ...platform, isUnknown: true },
   'health-unknown': { ...platform, isUnknown: true },
 

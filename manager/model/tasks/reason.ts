@@ -15,6 +15,9 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.AWAITING_DEPENDENCY]: 'platform',
   [TaskReason.FINISHING_REQUESTS]: 'application',
   [TaskReason.AWAITING_RESPONSE]: 'application',
+  [TaskReason.AWAITING_CONTAINER]: 'platform',
+  [TaskReason.RESTARTING]: 'application',
+  [TaskReason.PAUSED]: 'spec',
   [TaskReason.BAD_RESPONSES]: 'application',
   [TaskReason.EXITED]: 'application',
   [TaskReason.OOM_KILLED]: 'application',
@@ -50,7 +53,7 @@ export function sidecarOf({ status }: Task): string {
   return status.reason === undefined ? legacyReason(status).sidecar : (status.sidecar ?? '');
 }
 
-/** The name of the full network or of the awaited service; empty for other reasons. */
+/** The full network, the awaited service, or the awaited or paused container; empty for other reasons. */
 export function subjectOf({ status }: Task): string {
   if (!status) return '';
   return status.reason === undefined ? legacySubject(status) : (status.subject ?? '');

@@ -1,19 +1,20 @@
 import type { TaskObject } from '../../../common/api/docker/objects.ts';
-import { taskReasonOf } from '../../../common/api/health/task-reason.ts';
+import { type TaskReasonName, taskReasonOf } from '../../../common/api/health/task-reason.ts';
 import type { Context } from '../context.ts';
 import { wrapped } from '../wrap.ts';
 
 const NOTES_SHOWN = 10;
 const WANTED = new Set(['ready', 'running', 'complete']);
+const WAITS = new Set<TaskReasonName | undefined>(['data-unavailable', 'awaiting-container']);
 
 interface NamedTask {
   readonly task: TaskObject;
   readonly name: string;
 }
 
-/** The reason why a task waits for a volume. It ends with commands, so it must be shown in full. */
+/** The reason why a task waits for a volume or a container. It ends with commands or names, so it must be shown in full. */
 export function volumeWait(task: TaskObject): string | undefined {
-  return WANTED.has(task.DesiredState) && taskReasonOf(task) === 'data-unavailable'
+  return WANTED.has(task.DesiredState) && WAITS.has(taskReasonOf(task))
     ? task.Status.Err
     : undefined;
 }

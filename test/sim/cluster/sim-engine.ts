@@ -2,7 +2,7 @@ import { sleep } from '../../../common/async/clock.ts';
 import { SwarmError } from '../../../common/base/errors.ts';
 import { type Random, randomInt } from '../../../common/base/random.ts';
 import type { Container, EngineApi } from '../../../worker/engine/types.ts';
-import { FakeEngine } from '../../unit/worker/agent/fake-engine.ts';
+import { FakeEngine, hasProcess } from '../../unit/worker/agent/fake-engine.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import { SimVolumes } from './sim-volumes.ts';
 
@@ -61,7 +61,10 @@ export class SimEngine {
   }
 
   powerOff(): void {
-    this.exitWhere(() => true, 255);
+    for (const container of [...this.#fake.containers.values()]) {
+      container.restart = undefined;
+      if (hasProcess(container.state)) this.#fake.exit(container.id, 255);
+    }
   }
 
   /** Returns a function that puts the volumes and the containers back as a power loss would leave them now. */

@@ -1,5 +1,5 @@
 import type { Container, EngineApi } from '../../../worker/engine/types.ts';
-import type { FakeEngine } from '../../unit/worker/agent/fake-engine.ts';
+import { type FakeEngine, hasProcess } from '../../unit/worker/agent/fake-engine.ts';
 import type { FakeVolumes } from '../../unit/worker/agent/fake-volumes.ts';
 
 /** Each entry of a volume stands for one file of this size. */
@@ -57,9 +57,9 @@ export class SimVolumes {
     };
   }
 
-  /** Whether a running container has the volume. */
+  /** Whether a running or paused container has the volume. */
   isMounted(volume: string): boolean {
-    return this.disk.users(volume).some((id) => isRunning(this.#engine.containers.get(id)));
+    return this.disk.users(volume).some((id) => hasProcess(this.#engine.containers.get(id)!.state));
   }
 
   /** Every running container accesses its volumes, as it did when it started. */

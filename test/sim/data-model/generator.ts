@@ -1,4 +1,5 @@
 import { seededRandom } from '../../support/seeded-random.ts';
+import { withContainerCommands } from './container-commands.ts';
 import { MishapEpisodes } from './mishap-episodes.ts';
 import {
   HOSTS,
@@ -36,6 +37,8 @@ const SHARE_WITH_MISHAPS = 0.6;
 const SHARE_OF_MISHAPS = 0.45;
 /** One seed in so many has a volume with many writers. */
 const MANY_WRITERS_EVERY = 3;
+/** The same for commands on the containers of tasks. */
+const COMMANDS_EVERY = 2;
 const MEDIA = 'app_media';
 const ORDERS: readonly Order[] = ['stop-first', 'start-first'];
 /** The longest exceeds the time in which a silent node is marked down. */
@@ -44,7 +47,9 @@ const PREVIOUS = { isPrevious: true } as const;
 
 /** A short scenario from a subset of the episodes, which makes rare combinations frequent (swarm testing). */
 export function drawScenario(seed: number): Scenario {
-  return new Generator(seed).subset(seed % MANY_WRITERS_EVERY === 0);
+  const scenario = new Generator(seed).subset(seed % MANY_WRITERS_EVERY === 0);
+  if (seed % COMMANDS_EVERY !== 0) return scenario;
+  return { ...scenario, steps: withContainerCommands(scenario.steps, seed) };
 }
 
 /** A scenario with every episode once, for a driver that has time for only one. */

@@ -234,6 +234,8 @@ export class LabDriver implements Driver {
         return this.#swarmctl(hostname, 'volume', 'prune', '--all', '--force');
       case 'remove-volume':
         return this.#swarmctl(hostname, 'volume', 'rm', operation.volume);
+      case 'container':
+        return this.#command(hostname, operation);
       case 'run-container': {
         const name = `standalone-${++this.#names}`;
         this.#containers.set(name, hostname);
@@ -241,6 +243,24 @@ export class LabDriver implements Driver {
         return this.#swarmctl(hostname, 'run', '-d', `--name=${name}`, ...rest);
       }
     }
+  }
+
+  async #command(hostname: string, { command, of }: Extract<Operation, { kind: 'container' }>) {
+    const states = of === 'finished' ? ['exited'] : ['created', 'running', 'paused'];
+    const filters = ['is-task=true', ...states.map((state) => `status=${state}`)];
+    const ids = await this.#swarmctl(
+      hostname,
+      'ps',
+      '-aq',
+      ...filters.map((one) => `--filter=${one}`),
+    );
+    if (!ids) throw new Refusal('no such container');
+    await this.#swarmctl(
+      hostname,
+      command,
+      ...(command === 'rm' ? ['--force'] : []),
+      ...lines(ids),
+    );
   }
 
   async #volumes(): Promise<{ host: string; volume: string; path: string }[]> {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { everyContainerCommand } from './container-commands.ts';
 import { simulate } from './simulate.ts';
 import type { Step, Workload } from './steps.ts';
 import { DB, DUMP, PG, REPORT, SOLO } from './workloads.ts';
@@ -285,4 +286,9 @@ scenario('a task waits when a disk image brings back the deleted predecessor of 
   deploy([DB]),
   { kind: 'back-up-volume', volume: 'app_vol' },
   { kind: 'rewind', host: PREVIOUS, delayMs: 0 },
+]);
+
+scenario("no command on a task's container adds a writer", [
+  deploy([DB]),
+  ...everyContainerCommand(2_500).map(({ operation, delayMs }) => ({ ...operation, delayMs })),
 ]);

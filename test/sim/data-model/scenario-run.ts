@@ -33,7 +33,14 @@ const REPAIRS: Partial<Record<Kind, Kind>> = {
   image: 'rewind',
   rewind: 'power-on',
 };
-const RUNS_ON_HOST: readonly Kind[] = ['leave', 'join', 'prune', 'remove-volume', 'run-container'];
+const RUNS_ON_HOST: readonly Kind[] = [
+  'leave',
+  'join',
+  'prune',
+  'remove-volume',
+  'run-container',
+  'container',
+];
 
 /** Performs steps on a cluster, repairs it, and requires that its services run. Throws `DataViolation`. */
 export class ScenarioRun {
@@ -49,6 +56,8 @@ export class ScenarioRun {
   readonly #imaged = new Set<string>();
   /** The services that were ever stopped or asleep. */
   readonly #rested = new Set<string>();
+  /** The hosts on which a container was ever paused. */
+  readonly #paused = new Set<string>();
   #hasRecovered = false;
   #file: StackFile | undefined;
 
@@ -113,6 +122,8 @@ export class ScenarioRun {
     const { driver, oracle, log } = this.#components;
     if (!this.#isPossible(operation)) return undefined;
     if ('file' in operation) this.#file = operation.file;
+    if (operation.kind === 'container' && operation.command === 'pause')
+      this.#paused.add(operation.host);
     const before = await oracle.checkDisks(() => driver.copies());
     oracle.onRequest(operation, before);
     const refusal = await driver.perform(operation);
@@ -187,6 +198,8 @@ export class ScenarioRun {
     for (const host of HOSTS) {
       await this.#until(async () => (await this.#perform({ kind: 'activate', host })) ?? '');
     }
+    for (const host of this.#paused)
+      await this.#perform({ kind: 'container', command: 'unpause', of: 'current', host });
     await this.#perform({ kind: 'remove-containers' });
     for (const service of this.#rested) await this.#perform({ kind: 'start', service });
     // A recovered manager cannot tell that a node which never reports is a host that has joined again.

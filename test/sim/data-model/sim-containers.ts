@@ -4,9 +4,11 @@ import type { VolumeAccess } from '../cluster/sim-volumes.ts';
 import type { SimWorker } from '../cluster/sim-worker.ts';
 import { type BeginAccess, copyOf } from './driver.ts';
 import { forked } from './forks.ts';
+import type { Operation } from './steps.ts';
 import { WORKLOADS } from './workloads.ts';
 
 const ACCESS_INTERVAL_MS = 700;
+const RESPONSE_MS = 5;
 /** How often a one-off job accesses its volumes before it exits. */
 const ONE_OFF_ROUNDS = 8;
 const ONE_OFF = /-run-[^.]+/;
@@ -53,6 +55,31 @@ export class SimContainers {
         });
       });
     await Promise.all(calls);
+  }
+
+  /** Calls the engine as the API's routes do. Only a quick response is awaited, so later steps race a restart. */
+  async command(
+    { engine }: SimWorker,
+    { command, of }: Extract<Operation, { kind: 'container' }>,
+  ): Promise<void> {
+    const api = engine.volumes.api();
+    const run: (id: string) => Promise<unknown> = {
+      start: (id: string) => api.commands.start(id),
+      restart: (id: string) => api.commands.restart(id),
+      stop: api.stopContainer,
+      kill: api.kill,
+      pause: api.pause,
+      unpause: api.unpause,
+      rm: (id: string) => api.kill(id).then(() => api.remove(id, { force: true, volumes: false })),
+    }[command];
+    const calls = api
+      .list()
+      .filter(({ state, taskId }) => taskId && (state.status === 'exited') === (of === 'finished'))
+      .map(({ id }) => run(id));
+    const timeout = new Promise<void>((resolve) =>
+      this.#cluster.world.schedule(RESPONSE_MS, resolve),
+    );
+    await Promise.race([Promise.all(calls), timeout]);
   }
 
   #tick(): void {

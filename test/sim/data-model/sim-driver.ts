@@ -224,6 +224,8 @@ export class SimDriver implements Driver {
         return worker.pruneVolumes();
       case 'remove-volume':
         return worker.removeVolume(operation.volume);
+      case 'container':
+        return this.#containers.command(worker, operation);
       case 'run-container':
         return this.#containers.run(worker, operation.volume);
     }

@@ -8,6 +8,8 @@ export const NEVER = '0 0 29 2 *';
 
 export type Order = 'stop-first' | 'start-first';
 
+export type ContainerCommand = 'start' | 'restart' | 'stop' | 'kill' | 'pause' | 'unpause' | 'rm';
+
 export interface Mount {
   /** A name, which may contain `SLOT_TEMPLATE`, or the path of a bind source. */
   readonly volume: string;
@@ -75,6 +77,13 @@ export type Operation<Host = string> =
   | { readonly kind: 'pause' | 'activate' | 'power-off' | 'power-on' | 'join'; readonly host: Host }
   | { readonly kind: 'prune'; readonly host: Host }
   | { readonly kind: 'remove-volume' | 'adopt'; readonly host: Host; readonly volume: string }
+  /** On each container of a host's tasks that has exited (`finished`), or has not (`current`). */
+  | {
+      readonly kind: 'container';
+      readonly command: ContainerCommand;
+      readonly of: 'current' | 'finished';
+      readonly host: Host;
+    }
   /** A standalone container. The next three apply to all of them. */
   | { readonly kind: 'run-container'; readonly host: Host; readonly volume: string }
   | { readonly kind: 'stop-containers' | 'start-containers' | 'remove-containers' };

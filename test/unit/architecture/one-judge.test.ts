@@ -14,6 +14,7 @@ const AMBIGUOUS = [
   'updating',
   'sleeping',
   'oom-killed',
+  'awaiting-container',
   'awaiting-port',
   'seed-conflict',
 ];

@@ -16,8 +16,10 @@ import {
   TaskReason,
 } from '../../../proto/gen/swarm/types.ts';
 import { withReason } from '../../engine/failure-reason.ts';
+import type { StopOptions } from '../../engine/types.ts';
 import {
   type Controller,
+  isTransient,
   type Note,
   type Report,
   SidecarError,
@@ -35,6 +37,9 @@ import type { SecondWriters } from './second-writers.ts';
 import { Sidecars } from './sidecars.ts';
 import { ephemeralVolumeOf } from './slot-volumes.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';
+import { TaskRestart } from './task-restart.ts';
+
+const NOTICE_EVENTS: readonly string[] = ['health_unknown', 'health_known', 'pause', 'unpause'];
 
 export interface ContainerControllerComponents
   extends PortWatchComponents,
@@ -60,6 +65,7 @@ export class ContainerController implements Controller {
   readonly #task: Task;
   readonly #main: TaskContainer;
   readonly #sidecars: Sidecars;
+  readonly #restart: TaskRestart;
   readonly #ports: PortWatch;
   readonly #anyPort: AnyPortWatch;
   readonly #partialPort: PartialPortWatch;
@@ -83,6 +89,7 @@ export class ContainerController implements Controller {
     this.#owner = init.task.owner;
     this.#main = new TaskContainer(components, init);
     this.#sidecars = new Sidecars(components, init.task, this.#main);
+    this.#restart = new TaskRestart(this.#main, this.#sidecars.containers);
     this.#ports = new PortWatch(components, init.task, () => this.#main.find());
     this.#anyPort = new AnyPortWatch(components, init.task, () => this.#main.find());
     this.#partialPort = new PartialPortWatch(components, init.task, () => this.#main.find());
@@ -96,21 +103,8 @@ export class ContainerController implements Controller {
   }
 
   async start(signal: AbortSignal, report: Report): Promise<StartOutcome> {
-    await this.#stoppingOnFailure(signal, async (ended) => {
-      this.#followProbes(ended, report);
-      if (this.#isMarkStale()) await this.#applyMark();
-      await this.#allowLists.apply();
-      await this.#components.secondWriters.start(
-        { task: this.#task, container: this.#main.require() },
-        { signal: ended, report },
-        () => this.#main.start(ended),
-      );
-      this.#ports.follow(ended);
-      this.#anyPort.begin(ended);
-      await this.#sidecars.start(ended, report);
-      await this.#sidecars.during(this.#untilReady(ended, report), ended);
-    });
-    if (!this.#sidecars.hasFailed && (await this.#enableService())) return 'running';
+    if (this.#restart.isInProgress) await this.#stopForRestart(signal);
+    if (await this.#launch(signal, report)) return 'running';
     // An exited task must not pass through RUNNING: a start-first update would stop its predecessor.
     await this.wait(signal, () => {});
     return 'complete';
@@ -119,11 +113,12 @@ export class ContainerController implements Controller {
   async wait(signal: AbortSignal, report: Report): Promise<void> {
     // The record of a start is not synced, so a power cut may undo it.
     if (this.#main.find()?.state.status === 'created') throw lostWithHost();
+    if (this.#restart.isInProgress) await this.#restartRunning(signal, report);
     // The previous daemon may have stored the task, but not the container.
     this.#reconcileMark();
     this.#reconcileAllowLists();
     await this.#stoppingOnFailure(signal, (ended) => {
-      this.#followProbes(ended, report);
+      this.#followNotices(ended, report);
       this.#ports.follow(ended, report);
       this.#anyPort.follow(ended, report);
       this.#partialPort.follow(ended, report);
@@ -131,6 +126,10 @@ export class ContainerController implements Controller {
       return this.#responses.during(running, ended);
     });
     await this.shutdown(signal);
+  }
+
+  restart(options: StopOptions, interrupt: () => void): Promise<void> | undefined {
+    return this.#restart.request(options, interrupt);
   }
 
   update(task: Task): void {
@@ -144,22 +143,9 @@ export class ContainerController implements Controller {
     this.#reconcileMark();
   }
 
-  /** Takes the task out of its services first, so that no request meets its end. */
   async shutdown(signal: AbortSignal, report?: Report): Promise<void> {
-    const alive = this.#inStopOrder().filter(({ isAlive }) => isAlive);
-    if (alive.length === 0) return;
-    if (report) this.#reportPeers(report);
-    if (report && this.#hasOpenRequests())
-      report('finishing requests', { reason: TaskReason.FINISHING_REQUESTS });
-    if (this.#main.isAlive) await this.#disableService();
-    signal.throwIfAborted();
-    // The engine drains a single container without hooks as part of its stop.
-    if (alive.length > 1 || alive.some((one) => one.hasHooks('pre-stop'))) {
-      for (const one of alive) await one.drain();
-      this.#preStop ??= this.#runPreStop(alive);
-      await unlessAborted(this.#preStop, signal);
-    }
-    for (const one of alive) await one.stop();
+    if (this.#restart.isInProgress) await this.#restart.cancel();
+    await this.#stop(signal, {}, report);
   }
 
   async remove(): Promise<void> {
@@ -216,7 +202,11 @@ export class ContainerController implements Controller {
 
   notice(): Note | undefined {
     for (const one of this.#inStopOrder()) {
-      const error = one.find()?.probeError;
+      const { id = '', probeError: error, restart, state } = one.find() ?? {};
+      if (state?.status === 'paused' && !restart?.isDue) {
+        const cause = { reason: TaskReason.PAUSED, sidecar: one.name, subject: id.slice(0, 12) };
+        return { message: sidecarText(one.name, 'paused'), ...cause };
+      }
       if (!error) continue;
       const message = sidecarText(one.name, healthUnknownText(withoutHiddenValues(error)));
       return { message, reason: TaskReason.HEALTH_UNKNOWN, sidecar: one.name };
@@ -225,6 +215,7 @@ export class ContainerController implements Controller {
   }
 
   exitedAt(): number | undefined {
+    if (this.#restart.wasCancelled) return undefined;
     return this.#main.find()?.state.finishedAt || undefined;
   }
 
@@ -232,14 +223,80 @@ export class ContainerController implements Controller {
     return this.#main.neverStarted();
   }
 
-  #followProbes(ended: AbortSignal, report: Report): void {
+  /** Starts the containers that await it, and waits until the task is ready. False if one has exited. */
+  async #launch(signal: AbortSignal, report: Report): Promise<boolean> {
+    await this.#stoppingOnFailure(signal, async (ended) => {
+      this.#followNotices(ended, report);
+      if (this.#isMarkStale()) await this.#applyMark();
+      await this.#allowLists.apply();
+      await this.#components.secondWriters.start(
+        { task: this.#task, container: this.#main.require() },
+        { signal: ended, report },
+        () => this.#main.start(ended, report),
+      );
+      this.#ports.follow(ended);
+      this.#anyPort.begin(ended);
+      await this.#sidecars.start(ended, report, () => this.#restart.resolve());
+      await this.#sidecars.during(this.#untilReady(ended, report), ended);
+    });
+    const isUp = !this.#sidecars.hasFailed && (await this.#enableService());
+    if (this.#restart.isInProgress) await this.#restart.finish();
+    return isUp;
+  }
+
+  /** Takes the task out of its services first, so that no request meets its end. */
+  async #stop(signal: AbortSignal, options: StopOptions, report?: Report): Promise<void> {
+    const alive = this.#inStopOrder().filter(({ isAlive }) => isAlive);
+    if (alive.length === 0) return;
+    if (report) this.#reportPeers(report);
+    if (report && this.#hasOpenRequests())
+      report('finishing requests', { reason: TaskReason.FINISHING_REQUESTS });
+    if (this.#main.isAlive) await this.#disableService();
+    signal.throwIfAborted();
+    // The engine drains a single container without hooks as part of its stop.
+    if (alive.length > 1 || alive.some((one) => one.hasHooks('pre-stop'))) {
+      for (const one of alive) await one.drain(options.timeout);
+      this.#preStop ??= this.#runPreStop(alive);
+      await unlessAborted(this.#preStop, signal);
+    }
+    for (const one of alive) await one.stop(options);
+  }
+
+  /** A task's state never goes back, so only its reason tells the managers that it does not serve. */
+  async #restartRunning(signal: AbortSignal, report: Report): Promise<void> {
+    const restarting: Report = (phase) =>
+      report(phase && `restart requested: ${phase}`, { reason: TaskReason.RESTARTING });
+    restarting('stopping');
+    await this.#stopForRestart(signal);
+    if (this.#restart.isInProgress) {
+      restarting('starting');
+      this.#responses.endHold();
+      await this.#launch(signal, restarting);
+    }
+    signal.throwIfAborted();
+    report('started');
+  }
+
+  #stopForRestart(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    return this.#stoppingOnFailure(signal, async (ended) => {
+      const options = await this.#restart.begin(ended);
+      if (!options) return;
+      // The user's timeout may be endless, and must not hold up the daemon's stop.
+      await unlessAborted(this.#stop(ended, options), ended);
+      this.#preStop = undefined;
+      this.#stopWarning = undefined;
+    });
+  }
+
+  #followNotices(ended: AbortSignal, report: Report): void {
     const unsubscribe = this.#components.engine.onEvent(({ action, id }) => {
-      if (action !== 'health_unknown' && action !== 'health_known') return;
+      if (!NOTICE_EVENTS.includes(action)) return;
       if (this.#inStopOrder().some((one) => one.find()?.id === id)) report();
     });
     onAbort(ended, unsubscribe);
     // The previous daemon may have left a notice that no longer holds.
-    if (this.#task.status?.reason === TaskReason.HEALTH_UNKNOWN || this.notice()) report();
+    if (isTransient(this.#task.status?.reason) || this.notice()) report();
   }
 
   /** A deploy waits for the end of such a task, to tell whether any was cut. */
@@ -295,6 +352,7 @@ export class ContainerController implements Controller {
     try {
       await step(ended).finally(() => done.abort(new Error('the step has ended')));
     } catch (error) {
+      if (!signal.aborted) this.#restart.reject(error);
       if (!(error instanceof TemporaryError)) {
         signal.throwIfAborted();
         await this.shutdown(signal);

@@ -7,6 +7,8 @@ import {
 import type { ContainerSettings } from '../../../common/workloads/options/table.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
+import type { Report } from '../controller.ts';
+import { reportWait } from './container-wait.ts';
 
 /** Lists the devices that a container has exclusively. Unlike a label, no image or spec can set it. */
 const RESERVED_ANNOTATION = 'swarm.reserved-devices';
@@ -37,13 +39,16 @@ export class ReservedDevices {
   }
 
   /** Starts a container once no other one has its reserved devices. */
-  async start(container: Container, signal: AbortSignal): Promise<void> {
-    for (let busy = this.#busy(container, signal); busy; busy = this.#busy(container, signal)) {
+  async start(container: Container, signal: AbortSignal, report: Report = () => {}): Promise<void> {
+    for (let holder = this.#holder(container); holder; holder = this.#holder(container)) {
+      reportWait(report, holder, 'has a device that is reserved for this task');
+      const busy = this.#starts.get(holder) ?? this.#engine.wait(holder.id, 'not-running', signal);
       // A holder that failed to start or was removed has released its devices too.
       await unlessAborted(
         busy.catch(() => {}),
         signal,
       );
+      report('starting');
     }
     const start = this.#engine
       .startContainer(container.id, signal)
@@ -52,17 +57,16 @@ export class ReservedDevices {
     await start;
   }
 
-  /** Settles when a holder of the container's devices may be gone; undefined if they are free. */
-  #busy(container: Container, signal: AbortSignal): Promise<unknown> | undefined {
+  /** Undefined if the container's devices are free. */
+  #holder(container: Container): Container | undefined {
     const wanted = reservedBy(container);
     if (wanted.length === 0) return undefined;
     const conflicts = (other: Container) =>
       other.id !== container.id && reservedBy(other).some((device) => wanted.includes(device));
-    for (const [other, start] of this.#starts) if (conflicts(other)) return start;
-    const holder = this.#engine
+    for (const other of this.#starts.keys()) if (conflicts(other)) return other;
+    return this.#engine
       .list()
       .find((other) => ['running', 'paused'].includes(other.state.status) && conflicts(other));
-    return holder && this.#engine.wait(holder.id, 'not-running', signal);
   }
 }
 

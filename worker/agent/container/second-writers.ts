@@ -11,6 +11,7 @@ import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
 import type { Report } from '../controller.ts';
+import { awaitsStart, dataName, reportWait } from './container-wait.ts';
 import { writtenAloneBy, writtenBy } from './slot-volumes.ts';
 
 const RECHECK_MS = 500;
@@ -23,6 +24,7 @@ export interface SecondWritersComponents {
 }
 
 interface Rival {
+  readonly container: Container;
   readonly name: string;
   readonly data: string;
 }
@@ -46,15 +48,14 @@ export class SecondWriters {
     { signal, report }: { readonly signal: AbortSignal; readonly report: Report },
     start: () => Promise<void>,
   ): Promise<void> {
-    if (container.state.status !== 'created') return start();
+    if (!awaitsStart(container)) return start();
     if (task.oneOff) return this.#startJob(task, container, start);
     const isJob = (other: Container, { oneOff }: Task) => Boolean(oneOff) && this.#runs(other);
-    for (let shown: string | undefined; ; ) {
+    for (let hasWaited = false; ; hasWaited = true) {
       const rival = this.#rivalOf(task, container, isJob);
+      if (!rival && hasWaited) report('starting');
       if (!rival) return start();
-      if (rival.name !== shown)
-        report(`waiting for the one-off job ${rival.name}, which writes to ${rival.data}`);
-      shown = rival.name;
+      reportWait(report, rival.container, `is a one-off job and writes to ${rival.data}`);
       await sleep(this.#components.clock, RECHECK_MS, signal);
       signal.throwIfAborted();
     }
@@ -65,7 +66,7 @@ export class SecondWriters {
       if (desiredState > TaskState.COMPLETE) return false;
       // Two jobs may well run the same shell or client.
       if (oneOff) return this.#runs(other) && isDataServer(commandOf(other));
-      return this.#runs(other) || other.state.status === 'created';
+      return this.#runs(other) || awaitsStart(other);
     });
     if (rival) {
       const mayShare = !isBindName(rival.data) && !isDataServer(commandOf(container));
@@ -95,7 +96,8 @@ export class SecondWriters {
       if (data && isSameCommand(commandOf(container), commandOf(other)))
         return {
           name: task.serviceAnnotations?.name ?? '',
-          data: isBindName(data) ? data : `volume ${data}`,
+          data: dataName(data),
+          container: other,
         };
     }
     return undefined;

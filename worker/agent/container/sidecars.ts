@@ -12,6 +12,7 @@ import { type SidecarStatus, TaskReason } from '../../../proto/gen/swarm/types.t
 import { EXPOSED_TIMEOUT_MS } from '../../engine/container/health/expected-server.ts';
 import { withReason } from '../../engine/failure-reason.ts';
 import { type Report, SidecarError, TemporaryError } from '../controller.ts';
+import { awaitsStart } from './container-wait.ts';
 import { TaskContainer, type TaskContainerComponents } from './task-container.ts';
 
 const LISTEN_POLL_MS = 50;
@@ -49,9 +50,9 @@ export class Sidecars {
       await named(one, signal, one.prepare(signal, reportProgress));
   }
 
-  /** Resolves when all are ready, or the main container has exited. */
-  async start(signal: AbortSignal, report: Report): Promise<void> {
-    if (this.#members.length === 0) return;
+  /** Resolves when all are ready, or the main container has exited. `onStarted` precedes the last wait. */
+  async start(signal: AbortSignal, report: Report, onStarted: () => void): Promise<void> {
+    if (this.#members.length === 0) return onStarted();
     const main = this.#main;
     const ready = async (members: readonly Member[]) => {
       for (const one of members) {
@@ -64,13 +65,14 @@ export class Sidecars {
       await ready(this.#members.filter((one) => sidecar.awaits.includes(one.sidecar.name)));
       if (!main.isAlive) return;
       try {
-        await named(container, signal, container.start(signal));
+        await named(container, signal, container.start(signal, report));
       } catch (error) {
         // The namespace to join ends with the main container.
         if (await main.exitsSoon(signal)) return;
         throw error;
       }
     }
+    onStarted();
     await ready(this.#members);
     report('starting');
   }
@@ -84,7 +86,7 @@ export class Sidecars {
       report?.();
     };
     const watches = this.#members
-      .filter(({ container }) => container.find()?.state.status !== 'created')
+      .filter(({ container }) => !awaitsStart(container.find()))
       // A prune may remove a sidecar that has completed.
       .filter(
         ({ sidecar, container }) => container.find() || sidecar.completion === Completion.NEVER,

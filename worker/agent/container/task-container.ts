@@ -17,8 +17,9 @@ import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, Sidecar } from '../../../proto/gen/swarm/specs.ts';
 import { TaskReason } from '../../../proto/gen/swarm/types.ts';
 import { sidecarOf } from '../../engine/logs/kept/facts.ts';
-import type { Container, EngineApi, PullState } from '../../engine/types.ts';
+import type { Container, EngineApi, PullState, StopOptions } from '../../engine/types.ts';
 import { type Report, TemporaryError } from '../controller.ts';
+import { awaitsStart } from './container-wait.ts';
 import { stopTimeoutOf } from './create-body.ts';
 import type { ReservedDevices } from './devices.ts';
 import { taskEndpoints } from './endpoints.ts';
@@ -136,14 +137,14 @@ export class TaskContainer {
   }
 
   /** Starts the process unless it has run, and finishes the post-start hooks. */
-  async start(signal: AbortSignal): Promise<void> {
+  async start(signal: AbortSignal, report: Report): Promise<void> {
     const { devices } = this.#components;
     const container = this.require();
     const localOnlyImageBytes = this.#localOnlyBytes();
-    if (container.state.status === 'created') {
-      await this.#components.volumes.start(this.#task, container, signal, async () => {
+    if (awaitsStart(container)) {
+      await this.#components.volumes.start(this.#task, container, { signal, report }, async () => {
         this.#startAttempted = true;
-        await retryable(devices.start(container, signal)).catch((error: unknown) => {
+        await retryable(devices.start(container, signal, report)).catch((error: unknown) => {
           // A start that was cancelled has not failed.
           signal.throwIfAborted();
           throw error;
@@ -218,13 +219,23 @@ export class TaskContainer {
     }
   }
 
-  drain(): Promise<void> {
-    return this.#ifAlive((id) => this.#components.engine.drain(id, stopTimeoutOf(this.spec)));
+  /** Undefined clears the mark. */
+  async markRestart(stop: StopOptions | undefined): Promise<void> {
+    const container = this.find();
+    if (!container || container.state.status === 'created') return;
+    const mark = stop && { isDue: true, stop, holdsTraffic: this.holdsTraffic };
+    await this.#components.engine.markRestart(container.id, mark);
   }
 
-  stop(): Promise<void> {
+  drain(timeout: number = stopTimeoutOf(this.spec)): Promise<void> {
+    return this.#ifAlive((id) => this.#components.engine.drain(id, timeout));
+  }
+
+  stop(options: StopOptions): Promise<void> {
     const timeout = stopTimeoutOf(this.spec);
-    return this.#ifAlive((id) => this.#components.engine.stopContainer(id, { timeout }));
+    return this.#ifAlive((id) =>
+      this.#components.engine.stopContainer(id, { timeout, ...options }),
+    );
   }
 
   neverStarted(): boolean {

@@ -12,7 +12,8 @@ import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts'
 import { withReason } from '../../engine/failure-reason.ts';
 import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
 import { checkActive } from '../../engine/volume/stamp-rules.ts';
-import { TemporaryError } from '../controller.ts';
+import { type Report, TemporaryError } from '../controller.ts';
+import { dataName, reportWait } from './container-wait.ts';
 import { TaskHostnames } from './hostnames/task-hostnames.ts';
 import {
   ownerOf,
@@ -117,7 +118,7 @@ export class TaskVolumes {
   async start(
     task: Task,
     container: Container,
-    signal: AbortSignal,
+    { signal, report }: { readonly signal: AbortSignal; readonly report: Report },
     start: () => Promise<unknown>,
   ): Promise<void> {
     this.#checkUnstarted(task.id);
@@ -130,15 +131,18 @@ export class TaskVolumes {
     const unlisted = uses.filter(
       ({ name, target }) => target && !volumes.some((use) => use.name === name),
     );
-    if (keepsImageVolumes && unlisted.length > 0) {
+    if (keepsImageVolumes && unlisted.length > 0 && !container.restart) {
       // If the node failed before its report, the slot would start empty elsewhere.
       for (const use of unlisted) await this.#stamps.use(use);
       await this.#components.reported(signal);
     }
-    if (await this.#awaitWriters(task, container, signal)) await this.#check(task, signal);
+    if (await this.#awaitWriters(task, container, signal, report)) {
+      report('starting');
+      await this.#check(task, signal);
+    }
     signal.throwIfAborted();
     const started = this.#stamps.whileStarting(uses, async () => {
-      await this.#hostnames.assign(task, container);
+      if (!container.restart) await this.#hostnames.assign(task, container);
       return start();
     });
     const ended = () => this.#starting.delete(container.id);
@@ -232,7 +236,12 @@ export class TaskVolumes {
    * Waits for unwanted tasks that write to the same data, and returns whether there were any. A
    * wanted one shares it on purpose, or is the predecessor in a start-first update.
    */
-  async #awaitWriters(task: Task, container: Container, signal: AbortSignal): Promise<boolean> {
+  async #awaitWriters(
+    task: Task,
+    container: Container,
+    signal: AbortSignal,
+    report: Report,
+  ): Promise<boolean> {
     const { assignedTask, clock, engine } = this.#components;
     const names = writtenAloneBy(task, container).filter(
       (name) => !(isBindName(name) && this.#stamps.get(name)?.isRemote),
@@ -247,6 +256,8 @@ export class TaskVolumes {
     for (let hasWaited = false; ; hasWaited = true) {
       const rival = engine.list().find(isRival);
       if (!rival) return hasWaited;
+      const shared = writtenBy(rival).find((name) => names.includes(name)) ?? '';
+      reportWait(report, rival, `writes to ${dataName(shared)}`);
       const limit = deadline(clock, WRITER_RECHECK_MS, signal);
       const changed =
         this.#starting.get(rival.id) ?? engine.wait(rival.id, 'not-running', limit.signal);

@@ -93,9 +93,14 @@ export class TaskLogs {
         .map((one) => headerOf({ ...one, details: {} }));
       return;
     }
-    const unsubscribe = engine.onEvent(({ type, action }) => {
+    const unsubscribe = engine.onEvent(({ type, action, id }) => {
       if (!follow || type !== 'container' || action !== 'start') return;
-      for (const facts of this.#unseen(this.#containers())) this.#add(facts, undefined);
+      const started = this.#containers();
+      // The reader of a restarted container has ended with the previous run.
+      const known = this.#seen.has(id) && started.find(({ containerId }) => containerId === id);
+      if (known && engine.get(id).restart)
+        this.#add(known, undefined, engine.get(id).state.startedAt);
+      for (const facts of this.#unseen(started)) this.#add(facts, undefined);
     });
     const end = () => {
       this.#pastUntil.abort();
@@ -224,10 +229,10 @@ export class TaskLogs {
     };
   }
 
-  #add(facts: TaskLogFacts, tail: number | undefined): void {
+  #add(facts: TaskLogFacts, tail: number | undefined, restartedAt?: number): void {
     this.#unfinished++;
     this.#merge.defer(facts.createdAt, () => {
-      void this.#copy(facts, tail).finally(() => {
+      void this.#copy(facts, tail, restartedAt).finally(() => {
         this.#unfinished--;
         this.#endIfFinished();
       });
@@ -239,7 +244,7 @@ export class TaskLogs {
     if (!follows && this.#unfinished === 0) this.#merge.close();
   }
 
-  async #copy(facts: TaskLogFacts, tail: number | undefined): Promise<void> {
+  async #copy(facts: TaskLogFacts, tail: number | undefined, restartedAt?: number): Promise<void> {
     const { engine, logger } = this.#components;
     const { annotates, follow, grep } = this.#options;
     const lane = this.#merge.lane();
@@ -253,11 +258,12 @@ export class TaskLogs {
       else this.#pastUntil.signal.addEventListener('abort', stopFollowing);
     };
     const options = { ...this.#readOptions(tail), follow, onCaughtUp, signal: following.signal };
-    let skip = Math.max(0, this.#options.tail);
+    if (restartedAt) options.since = Math.max(restartedAt, options.since ?? 0);
+    let skip = restartedAt ? 0 : Math.max(0, this.#options.tail);
     let lastLineAt = 0;
     try {
       if (!facts.hasLog) this.#gaps.push(gapMessage(header, 'driver'));
-      else if (annotates) await this.#noteRotation(facts, tail);
+      else if (annotates && !restartedAt) await this.#noteRotation(facts, tail);
       for await (const all of engine.taskLogs.read(facts.containerId, options)) {
         if (this.#stopped.signal.aborted) return;
         const lines = all.slice(skip).map((line) => lineMessage(header, line));

@@ -1,3 +1,5 @@
+import type { Task } from '../../../proto/gen/swarm/objects.ts';
+import { RestartPolicy_RestartCondition as Condition } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 
 export type Operation = 'prepare' | 'start' | 'wait' | 'shutdown';
@@ -55,6 +57,13 @@ function advance(state: TaskState): Step {
 /** Where a task goes whose operation failed for good. */
 export function failureState(state: TaskState): TaskState {
   return state < TaskState.STARTING ? TaskState.REJECTED : TaskState.FAILED;
+}
+
+/** Whether the restart condition gives a successor to a task that has ended in `state`. */
+export function getsReplaced({ spec }: Task, state: TaskState): boolean {
+  const condition = spec?.restart?.condition ?? Condition.ANY;
+  if (state === TaskState.COMPLETE) return condition === Condition.ANY;
+  return state !== TaskState.FAILED || condition !== Condition.NONE;
 }
 
 function run(operation: Operation, state: TaskState, message: string): Step {

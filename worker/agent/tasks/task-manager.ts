@@ -1,14 +1,31 @@
 import { isDeepStrictEqual } from 'node:util';
+import { unlessAborted } from '../../../common/async/abort.ts';
 import { type BackoffPolicy, backoffMs } from '../../../common/async/backoff.ts';
 import { type Clock, sleep } from '../../../common/async/clock.ts';
+import { type Deferred, deferred } from '../../../common/async/deferred.ts';
 import { Trigger } from '../../../common/async/trigger.ts';
+import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
 import { preparingMessage } from '../../../common/docker/images/pull-progress.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskReason, TaskState, TaskStatus } from '../../../proto/gen/swarm/types.ts';
-import { type Cause, type Controller, type Note, TemporaryError } from '../controller.ts';
+import type { StopOptions } from '../../engine/types.ts';
+import {
+  type Cause,
+  type Controller,
+  isTransient,
+  type Note,
+  TemporaryError,
+} from '../controller.ts';
 import { type FailureStatus, failureStatus } from './failure-status.ts';
-import { COMPLETED, failureState, nextStep, type Operation, type Step } from './next-step.ts';
+import {
+  COMPLETED,
+  failureState,
+  getsReplaced,
+  nextStep,
+  type Operation,
+  type Step,
+} from './next-step.ts';
 
 export interface TaskManagerComponents {
   readonly controller: Controller;
@@ -34,8 +51,11 @@ export class TaskManager {
   /** The message of the status while the controller has no notice. */
   #note: Note;
   #toldAt = 0;
+  #isRemoved = false;
   #hostShutdownAt: number | undefined;
   #inFlight: { step: Step; abort: AbortController } | undefined;
+  /** Resolves when the task ends. Only a restart creates it. */
+  #ended: Deferred<false> | undefined;
   #loop: Promise<void> = Promise.resolve();
 
   constructor(components: TaskManagerComponents, init: { task: Task; status: TaskStatus }) {
@@ -44,8 +64,7 @@ export class TaskManager {
     this.#status = init.status;
     const { message, reason, sidecar, state } = init.status;
     const plain = state === TaskState.RUNNING ? 'started' : 'starting';
-    this.#note =
-      reason === TaskReason.HEALTH_UNKNOWN ? { message: plain } : { message, reason, sidecar };
+    this.#note = isTransient(reason) ? { message: plain } : { message, reason, sidecar };
   }
 
   get task(): Task {
@@ -71,6 +90,23 @@ export class TaskManager {
     this.#updated.fire();
   }
 
+  /** Restarts the task's containers in place. False if the task does not run, or ends first. */
+  async restart(options: StopOptions): Promise<boolean> {
+    const step = this.#nextStep();
+    if (step.kind !== 'run' || !['start', 'wait'].includes(step.operation)) return false;
+    const started = this.#components.controller.restart?.(options, () =>
+      this.#inFlight?.abort.abort(new Superseded('superseded by a restart')),
+    );
+    if (!started) return false;
+    this.#ended ??= deferred<false>();
+    const outcome = Promise.race([started.then(() => true), this.#ended.promise]);
+    return unlessAborted(outcome, this.#closing.signal).catch((error: unknown) => {
+      if (!(error instanceof Superseded)) throw error;
+      if (this.#isRemoved) return false;
+      throw new SwarmError('SWM_UNAVAILABLE', 'the daemon stopped during the restart');
+    });
+  }
+
   /** Stops the task for a host shutdown; resolves when it has ended. */
   async shutDown(): Promise<void> {
     if (this.#task.desiredState < TaskState.SHUTDOWN)
@@ -90,12 +126,14 @@ export class TaskManager {
 
   /** Ends the task and removes what it left. */
   async remove(): Promise<void> {
+    this.#isRemoved = true;
     await this.close();
     await this.#components.controller.remove();
   }
 
   async #run(): Promise<void> {
     const closing = this.#closing.signal;
+    if (this.#status.state > TaskState.RUNNING) await this.#stopUnmanaged(closing);
     let failures = 0;
     while (!closing.aborted) {
       const step = this.#nextStep();
@@ -111,6 +149,21 @@ export class TaskManager {
         else this.#fail(error);
       }
     }
+  }
+
+  /**
+   * Up to 0.4.0, a user could start a finished task's container. Without a successor it may be all that
+   * serves, so it stays.
+   */
+  async #stopUnmanaged(closing: AbortSignal): Promise<void> {
+    const { controller, logger } = this.#components;
+    if (!getsReplaced(this.#task, this.#status.state)) return;
+    await controller
+      .shutdown(closing, () => {})
+      .catch((error: unknown) => {
+        const facts = { taskId: this.#task.id, err: errorMessage(error) };
+        logger.warn(facts, "failed to stop a finished task's container");
+      });
   }
 
   #nextStep(): Step {
@@ -181,10 +234,11 @@ export class TaskManager {
 
   #refresh(text?: string, cause: Cause = {}): void {
     if (text !== undefined) this.#note = { message: text, ...cause };
-    const { message, reason, sidecar } = this.#components.controller.notice?.() ?? this.#note;
+    const { message, reason, sidecar, subject } =
+      this.#components.controller.notice?.() ?? this.#note;
     const { container } = this.#status;
-    const { listening, anyPort, partialPort, sidecars, hasPeers } =
-      (container && this.#components.controller.status()?.container) ?? {};
+    const known = container && this.#components.controller.status();
+    const { listening, anyPort, partialPort, sidecars, hasPeers, pid } = known?.container ?? {};
     const isSame =
       listening === container?.listening &&
       anyPort === container?.anyPort &&
@@ -197,8 +251,12 @@ export class TaskManager {
       message,
       reason,
       sidecar: sidecar || undefined,
+      subject,
+      // A restart changes the PID, and any host port that the node chose.
+      portStatus: pid ? known?.ports : this.#status.portStatus,
       container: container && {
         ...container,
+        pid: pid || container.pid,
         listening,
         partialPort,
         ...(anyPort && { anyPort }),
@@ -227,6 +285,7 @@ export class TaskManager {
     };
     this.#components.report(this.#task.id, this.#status);
     this.#entered.fire();
+    if (state > TaskState.RUNNING) this.#ended?.resolve(false);
   }
 
   #fail(error: unknown): void {

@@ -14,10 +14,12 @@ import {
   TaskState,
   TaskStatus,
 } from '../../../proto/gen/swarm/types.ts';
+import type { Container, StopOptions, TaskSupervisor } from '../../engine/types.ts';
 import { type Controller, TaskExitError } from '../controller.ts';
 import { withHeldGrants } from '../grants.ts';
 import { Assigned } from './assigned.ts';
 import { failureState } from './next-step.ts';
+import { startRefusal } from './start-refusal.ts';
 import type { TaskDb } from './task-db.ts';
 import { TaskManager } from './task-manager.ts';
 
@@ -39,7 +41,7 @@ const STOP_MS = 1_000;
 const SHUTDOWN_MARGIN_MS = 60_000;
 
 /** Runs exactly the tasks that are assigned to this node, also while no manager can be reached. */
-export class Worker {
+export class Worker implements TaskSupervisor {
   readonly #components: WorkerComponents;
   readonly #managers = new Map<string, TaskManager>();
   readonly #removals = new Map<string, Promise<void>>();
@@ -109,6 +111,15 @@ export class Worker {
     return [...this.#managers.values()].flatMap(({ task, status: { state, container } }) =>
       state === TaskState.RUNNING && container ? [{ task, container }] : [],
     );
+  }
+
+  async restart(container: Container, options: StopOptions): Promise<void> {
+    if (await this.#managers.get(container.taskId)?.restart(options)) return;
+    throw this.startRefusal(container);
+  }
+
+  startRefusal(container: Container): Error {
+    return startRefusal(container, this.#managers.get(container.taskId));
   }
 
   awaitsHandover(taskId: string): boolean {

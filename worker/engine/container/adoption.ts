@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
@@ -52,7 +53,11 @@ export async function adopt(
   ]);
   const taskOf = new Map(tasks.map((task) => [task.containerId, task]));
   for (const record of records)
-    table.restore(new ContainerEntry(withStartOutcome(record, taskOf.get(record.id))));
+    table.restore(
+      new ContainerEntry(
+        withStartOutcome(withoutStaleRestart(record, init), taskOf.get(record.id)),
+      ),
+    );
   const specOf = new Map(defined.map(({ id, spec }) => [id, spec]));
   const running = table.all().filter((entry) => {
     const status = taskOf.get(entry.id)?.status;
@@ -70,6 +75,12 @@ export async function adopt(
   );
   await removeStrays(components, init, defined, taskOf);
   return table.all().filter(({ record }) => record.state.status === 'restarting');
+}
+
+/** A reboot ends a restarting task like a running one: it has lost its secrets, and may have been replaced. */
+function withoutStaleRestart(record: ContainerRecord, { ioDir }: AdoptionInit): ContainerRecord {
+  if (!record.restart || existsSync(join(ioDir, record.id))) return record;
+  return { ...record, restart: undefined, state: { ...record.state, lostWith: 'host' } };
 }
 
 /** containerd knows whether a start that the previous daemon began has taken effect. */

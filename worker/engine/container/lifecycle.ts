@@ -12,7 +12,7 @@ import { asStarted } from '../record/record.ts';
 import type { ContainerEntry } from '../state/container.ts';
 import { startFailureCode } from '../state/exit-code.ts';
 import { asPopulated, type WriteGate } from '../state/write-gate.ts';
-import type { RemoveOptions } from '../types.ts';
+import type { RemoveOptions, StopOptions } from '../types.ts';
 import { removeImageMounts } from '../volume/image-mounts.ts';
 import type { InjectedFiles } from '../volume/injected-files.ts';
 import type { ExitHandler, ExitHandlerComponents } from './exit-handler.ts';
@@ -21,6 +21,7 @@ import type { Pauses } from './pauses.ts';
 import { isWaiting } from './restart-policy.ts';
 import type { Started, StarterInit } from './starter.ts';
 import { gracePeriodMs, stopSignalOf } from './stop-settings.ts';
+import { pausedStartError } from './user-commands.ts';
 
 /** The exit code of a failed start that the program did not cause. */
 const CANNOT_START = 128;
@@ -42,11 +43,6 @@ export interface LifecycleComponents extends ExitHandlerComponents {
 
 type LifecycleInit = Pick<StarterInit, 'containersDir' | 'ioDir'>;
 
-export interface StopOptions {
-  readonly timeout?: number; // seconds
-  readonly signal?: string;
-}
-
 /** Starts, stops and removes containers. Each operation holds the container's lock. */
 export class Lifecycle {
   readonly #parts: LifecycleComponents;
@@ -63,9 +59,7 @@ export class Lifecycle {
       const { status } = entry.record.state;
       this.#mustExist(entry);
       if (status === 'running') return false;
-      if (status === 'paused') {
-        throw conflict('cannot start a paused container, try unpause instead');
-      }
+      if (status === 'paused') throw pausedStartError();
       if (status === 'removing' || status === 'dead') {
         throw conflict('container is marked for removal and cannot be started');
       }
@@ -231,6 +225,7 @@ export class Lifecycle {
       });
     }
     events.container('start', entry.record);
+    if (entry.record.restart) events.container('restart', entry.record);
     await this.#parts.sandboxes.refreshLinksTo(entry.id).catch((error: unknown) => {
       this.#parts.logger.warn({ err: error, id: entry.id }, 'failed to update linked containers');
     });

@@ -6,7 +6,14 @@ import {
   endpointShape,
   sandboxShape,
 } from '../../../netdriver/index.ts';
-import type { ContainerState, HealthResult, MountPoint, VolumeInfo } from '../types.ts';
+import type {
+  ContainerState,
+  HealthResult,
+  MountPoint,
+  RestartMark,
+  StopOptions,
+  VolumeInfo,
+} from '../types.ts';
 import { migrateFirstRelease } from './migrations.ts';
 import type {
   ContainerRecord,
@@ -67,6 +74,12 @@ const attachment = is.object<SwarmAttachment>({
   address: is.string,
 });
 
+const restart = is.object<RestartMark>({
+  isDue: is.boolean,
+  stop: is.object<StopOptions>({ timeout: is.optional(is.number), signal: is.optional(is.string) }),
+  holdsTraffic: is.boolean,
+});
+
 export const CONTAINER_FORMAT = new StoredFormat({
   migrations: [migrateFirstRelease],
   shape: is.object<ContainerRecord>({
@@ -90,6 +103,7 @@ export const CONTAINER_FORMAT = new StoredFormat({
     hookProgress: is.optional(
       is.object<HookProgress>({ phase: is.string, succeeded: is.number, pid: is.number }),
     ),
+    restart: is.optional(restart),
     state,
     pendingStart: is.optional(
       is.object<PendingStart>({ startedAt: is.number, sandbox: is.optional(sandboxShape) }),

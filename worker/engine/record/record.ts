@@ -9,6 +9,7 @@ import type {
   HealthResult,
   HostConfig,
   MountPoint,
+  RestartMark,
 } from '../types.ts';
 import type { Seed } from './seeds.ts';
 
@@ -73,7 +74,8 @@ export interface ContainerRecord {
   readonly allowLists?: AllowLists;
   /** A sidecar or a hook has CAP_NET_ADMIN in this container's network namespace. */
   readonly peerConfiguresNetwork?: boolean;
-  readonly hookProgress?: HookProgress;
+  readonly hookProgress?: HookProgress | undefined;
+  readonly restart?: RestartMark | undefined;
   readonly state: ContainerState;
   readonly pendingStart?: PendingStart | undefined;
   readonly pendingExit?: PendingExit | undefined;
@@ -103,11 +105,16 @@ export const newState: ContainerState = {
 
 /** The change to a record whose process has started. */
 export function asStarted(
-  { state: { finishedAt } }: ContainerRecord,
+  { restart, state: { finishedAt } }: ContainerRecord,
   { pid, startedAt, sandbox }: PendingStart & { readonly pid: number },
 ): Partial<ContainerRecord> {
   return {
     ...(sandbox && { sandbox }),
+    ...(restart && {
+      restart: { ...restart, isDue: false },
+      holdsTraffic: restart.holdsTraffic,
+      hookProgress: undefined,
+    }),
     pendingStart: undefined,
     pendingExit: undefined,
     healthLog: [],

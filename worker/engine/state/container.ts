@@ -157,6 +157,7 @@ export class ContainerEntry {
       networks: this.#networksOf(networkIdOf),
       ports: record.sandbox?.info.ports ?? [],
       taskId: record.taskId,
+      ...(record.restart && { restart: record.restart }),
       ...(record.stoppedByUser && { stoppedByUser: true }),
       ...(this.probeError && { probeError: this.probeError }),
       ...(this.requestsCut > 0 && { requestsCut: this.requestsCut }),

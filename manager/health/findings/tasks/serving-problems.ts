@@ -11,6 +11,7 @@ import {
   servingOf,
 } from '../../../model/serving.ts';
 import { operation } from '../../../model/specs/remedy-subject.ts';
+import { subjectOf } from '../../../model/tasks/reason.ts';
 import type { Context } from '../context.ts';
 import { overlayAdvice } from '../nodes/overlay-findings.ts';
 import { closedRoutedPort, partialPortAdvice, portAdvice } from './port-advice.ts';
@@ -49,7 +50,7 @@ function adviceFor({ tx }: Context, { kind, task }: Fault, service: Service): Ad
     case 'port-closed':
       return advise`Restart the service: ${restart}. With a health check, that is automatic.`;
     case 'task-paused':
-      return advise`Restart the service with ${restart}, or run "swarmctl unpause ${task.status?.container?.containerId.slice(0, 12)}" on that node.`;
+      return advise`Restart the service with ${restart}, or run "swarmctl unpause ${subjectOf(task) || task.status?.container?.containerId.slice(0, 12)}" on that node.`;
     case 'overlay-unreachable':
       return { advice: overlayAdvice(tx) };
     case 'conntrack-full':

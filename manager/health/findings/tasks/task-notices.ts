@@ -35,13 +35,48 @@ export function noticeProblem(
         'Check containerd, runc and the disk space on that node, and read "journalctl -u swarmd" there.',
     };
   }
+  const isSlow = now - base.since >= SLOW_START_MS;
+  const severity = isSlow ? 'warning' : 'info';
+  if (reasonOf(task) === TaskReason.AWAITING_CONTAINER) {
+    return {
+      ...base,
+      kind: 'awaiting-container',
+      severity,
+      text: `not running yet: ${message}`,
+      details: [],
+      advice: `It starts when that container has stopped. To stop it, run "swarmctl stop ${subjectOf(task)}" on that node.`,
+    };
+  }
+  if (reasonOf(task) === TaskReason.RESTARTING) {
+    return {
+      ...base,
+      kind: isSlow ? 'slow-start' : 'starting',
+      severity,
+      text: 'not ready yet: a user has restarted the container',
+      details: [message],
+      advice: isSlow ? 'Read its logs.' : '',
+      culprit: 'application',
+    };
+  }
+  // `servingOf` covers the running tasks of services.
+  const isServiceRun = stateOf(task) === TaskState.RUNNING && !task.jobIteration;
+  if (reasonOf(task) === TaskReason.PAUSED && !isServiceRun) {
+    return {
+      ...base,
+      kind: 'task-paused',
+      severity: 'warning',
+      text: `cannot proceed: ${message}`,
+      details: [],
+      advice: `Run "swarmctl unpause ${subjectOf(task)}" on that node.`,
+    };
+  }
   if (reasonOf(task) !== TaskReason.AWAITING_DEPENDENCY || task.desiredState !== TaskState.READY)
     return undefined;
   const error = slot[slot.indexOf(task) - 1]?.status?.err;
   return {
     ...base,
     kind: 'awaiting-dependency',
-    severity: now - base.since >= SLOW_START_MS ? 'warning' : 'info',
+    severity,
     text: `not running yet: ${message}`,
     details: error ? [`The previous task ended: ${error}`] : [],
     advice: `It starts when the dependency is ready, or at the timeout. See "swarmctl why ${subjectOf(task) || 'SERVICE'}".`,

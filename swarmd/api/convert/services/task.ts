@@ -88,11 +88,13 @@ function reasonName(reason: TaskReason): TaskReasonName | undefined {
 function statusToApi(task: Task) {
   const { status } = task;
   const container = status?.container;
+  // `service ps` shows only `Err`, which also tells why a pending task waits.
+  const err = status?.reason === TaskReason.AWAITING_CONTAINER ? status.message : status?.err;
   return {
     Timestamp: rfc3339(status?.timestamp),
     State: taskStates.toWord(status?.state ?? State.NEW),
     ...nonEmpty('Message', status?.message ?? ''),
-    ...nonEmpty('Err', status?.err ?? ''),
+    ...nonEmpty('Err', err ?? ''),
     ...optional('Reason', reasonName(reasonOf(task))),
     ...nonEmpty('Sidecar', sidecarOf(task)),
     ...optional(

@@ -70,8 +70,9 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     const filters = new Filters(request, PRUNE_FILTERS);
     const until = untilOf(filters, clock.now());
     const idle = engine.list().filter(
-      ({ state, createdAt, config, taskId }) =>
-        // A task's created container is about to be started by the agent.
+      ({ state, createdAt, config, restart, taskId }) =>
+        // A task's created or restarting container is about to be started by the agent.
+        !restart &&
         (['exited', 'dead'].includes(state.status) || (state.status === 'created' && !taskId)) &&
         (until === undefined || createdAt <= until) &&
         keepsLabels(filters, config.Labels ?? {}),
@@ -110,7 +111,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
     if (new Query(request).flag('checkpoint'))
       throw notImplemented('checkpoints are not supported');
     warnOfIgnoredFields(reply, 'POST /containers/{id}/start');
-    const started = await engine.startContainer(request.params.name);
+    const started = await engine.commands.start(request.params.name);
     return reply.code(started ? 204 : 304).send();
   });
 
@@ -120,7 +121,7 @@ export const containerRoutes: RouteGroup = (app, { node, clock }) => {
   });
 
   app.post<ByName>('/containers/:name/restart', async (request, reply) => {
-    await engine.restart(request.params.name, stopOptions(request));
+    await engine.commands.restart(request.params.name, stopOptions(request));
     return reply.code(204).send();
   });
 

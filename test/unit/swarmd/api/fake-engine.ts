@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { SwarmError } from '../../../../common/base/errors.ts';
+import { UserCommands } from '../../../../worker/engine/container/user-commands.ts';
 import type {
   AttachOptions,
   Container,
@@ -39,6 +40,7 @@ interface Running {
 
 /** An engine without containers: what it runs are the commands of `fake-process.ts`. */
 export class FakeEngine implements EngineApi {
+  readonly commands: UserCommands = new UserCommands(this);
   readonly images = new FakeImages();
   readonly builder = new FakeBuilder();
   readonly snapshots = { discard: async (): Promise<void> => undefined };
@@ -122,6 +124,7 @@ export class FakeEngine implements EngineApi {
   async admitTraffic(): Promise<void> {}
 
   async setHostname(): Promise<void> {}
+  async markRestart(): Promise<void> {}
 
   async setCanary(): Promise<void> {}
   async setAllowLists(): Promise<void> {}

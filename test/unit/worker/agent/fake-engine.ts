@@ -1,6 +1,7 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import type { Random } from '../../../../common/base/random.ts';
+import { UserCommands } from '../../../../worker/engine/container/user-commands.ts';
 import type {
   Container,
   ContainerAttachment,
@@ -65,16 +66,19 @@ export class FakeEngine {
   readonly #waiters = new Set<() => void>();
   #next = 1;
   readonly volumes: FakeVolumes;
+  readonly commands: UserCommands;
 
   /** `random` draws the stamps' IDs, so each node of a cluster needs its own. */ /** The start time that containers get. */
   startedAt = 1;
 
   constructor(random: Random = seededRandom(5)) {
     this.volumes = new FakeVolumes(random, () => this.containers.values());
+    this.commands = new UserCommands(this.api());
   }
 
   api(): EngineApi {
     const partial: Partial<EngineApi> = {
+      commands: this.commands,
       images: this.#images(),
       volumes: this.volumes,
       snapshots: { discard: async () => undefined },
@@ -89,6 +93,16 @@ export class FakeEngine {
       setHostname: async (id, Hostname) =>
         void Object.assign(this.#get(id), { config: { ...this.#get(id).config, Hostname } }),
       setCanary: async (id, canary) => void this.containers.set(id, { ...this.#get(id), canary }),
+      markRestart: async (id, restart) => void Object.assign(this.#get(id), { restart }),
+      restart: async (id) => {
+        this.#stop(id, undefined);
+        this.#start(id);
+      },
+      kill: async (id) => {
+        if (hasProcess(this.#get(id).state)) this.exit(id, 137);
+      },
+      pause: async (id) => this.#setPaused(id, true),
+      unpause: async (id) => this.#setPaused(id, false),
       drain: async (id) => void this.calls.push(`drain ${this.#get(id).config.Image}`),
       runHooks: (id, { phase }) => {
         this.calls.push(`${phase} ${this.#get(id).config.Image}`);
@@ -276,15 +290,25 @@ export class FakeEngine {
     const container = this.#get(id);
     if (container.state.status === 'running') return false;
     for (const { name } of container.mounts) checkActive(name, this.volumes.stamps.get(name));
+    container.restart &&= { ...container.restart, isDue: false };
+    if (container.restart && container.state.health !== 'none')
+      this.#set(container, { health: 'starting' });
     this.#set(container, { status: 'running', pid: 4000 + Number(id), startedAt: this.startedAt });
     this.#emit(container, 'start');
     this.onStart?.(this.#get(id));
     return true;
   }
 
+  #setPaused(id: string, isPaused: boolean): void {
+    const container = this.#get(id);
+    if (!hasProcess(container.state)) throw new SwarmError('SWM_CONFLICT', `${id} is not running`);
+    this.#set(container, { status: isPaused ? 'paused' : 'running' });
+    this.#emit(container, isPaused ? 'pause' : 'unpause');
+  }
+
   #stop(id: string, timeout: number | undefined): boolean {
     this.calls.push(`stop ${this.#get(id).taskId} ${timeout}`);
-    if (this.#get(id).state.status !== 'running') return false;
+    if (!hasProcess(this.#get(id).state)) return false;
     this.#set(this.#get(id), { status: 'exited', exitCode: 143, pid: 0 });
     return true;
   }
@@ -302,7 +326,7 @@ export class FakeEngine {
       const look = () => {
         const state = this.containers.get(id)?.state;
         if (!state) return finish(() => reject(new Error(`No such container: ${id}`)));
-        if (state.status !== 'running') finish(() => resolve({ exitCode: state.exitCode }));
+        if (!hasProcess(state)) finish(() => resolve({ exitCode: state.exitCode }));
       };
       const abort = () => finish(() => reject(signal?.reason));
       const finish = (settle: () => void) => {
@@ -342,6 +366,10 @@ export class FakeEngine {
     };
     for (const listener of [...this.#listeners]) listener(event);
   }
+}
+
+export function hasProcess({ status }: ContainerState): boolean {
+  return status === 'running' || status === 'paused';
 }
 
 function hang(signal = new AbortController().signal): Promise<never> {

@@ -18,6 +18,7 @@ const HOLD_MARGIN_MS = 60_000;
 export class ResponseGate {
   readonly #clock: Clock;
   #holdMs = 0;
+  #mayHold = true;
   readonly #changed = new Trigger();
   #check: ResponseCheck | undefined;
 
@@ -37,7 +38,12 @@ export class ResponseGate {
   }
 
   get isHolding(): boolean {
-    return this.#check?.holdsTraffic === true && !this.#isAdmitted;
+    return this.#mayHold && this.#check?.holdsTraffic === true && !this.#isAdmitted;
+  }
+
+  /** For the restart of a task that has had requests already, perhaps without a verdict. */
+  endHold(): void {
+    this.#mayHold = false;
   }
 
   /** Resolves when the task may get requests, or if no leader decides. Rejects if it has failed. */
