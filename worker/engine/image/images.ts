@@ -99,7 +99,6 @@ export class Images implements ImagesApi {
     const { assembler, client, content } = runtime;
     const mediaType = layerMediaType('tar');
     const { id } = await withLease(client, runtime.newLeaseId(), clock.now(), async (lease) => {
-      let writes = 0;
       const { config, layers } = await make({
         hold: async (digest) => {
           const size = await content.hold(digest, lease);
@@ -107,7 +106,7 @@ export class Images implements ImagesApi {
         },
         write: async (tar) => ({
           mediaType,
-          ...(await content.write(tar, { ref: `${lease}-${writes++}`, lease })),
+          ...(await content.write(tar, { lease })),
         }),
       });
       return assembler.build(config, layers, lease);

@@ -30,7 +30,7 @@ export async function importRootfs(
   const config = applyChanges(init.changes ?? []);
   return withLease(client, init.leaseId, now(), async (lease) => {
     const source = await decompressed(tar);
-    const blob = await content.write(source, { ref: `import-${init.leaseId}`, lease });
+    const blob = await content.write(source, { lease });
     const created = new Date(now()).toISOString();
     const comment = init.message || 'Imported from -';
     const imageConfig: ImageConfig = {

@@ -63,7 +63,7 @@ export async function readArchive(
     if (isLayer) {
       if (isUntrusted) checkLimit(UPLOAD_LIMITS.blobs, 'archive', ++blobCount);
       // A claimed digest would select a stored blob, whatever the entry contains.
-      const blob = { entry: bytes, path, size, hex: isUntrusted ? undefined : hex, lease };
+      const blob = { entry: bytes, size, hex: isUntrusted ? undefined : hex, lease };
       blobs.set(path, await storeBlob(content, blob));
       continue;
     }
@@ -89,17 +89,16 @@ async function storeBlob(
   content: ContentStore,
   blob: {
     entry: AsyncIterable<Buffer>;
-    path: string;
     size: number;
     hex: string | undefined;
     lease: string;
   },
 ): Promise<Descriptor> {
   const { head, whole } = await peek(blob.entry);
-  const { hex, lease, path, size } = blob;
+  const { hex, lease, size } = blob;
   const options = hex
-    ? { ref: `load-${hex}`, lease, expected: { digest: `sha256:${hex}`, size } }
-    : { ref: `load-${lease}-${path}`, lease };
+    ? { lease, expected: { digest: `sha256:${hex}`, size } }
+    : { lease };
   const stored = await content.write(whole, options);
   return { mediaType: layerMediaType(formatOf(head)), ...stored };
 }

@@ -17,8 +17,11 @@ import type { Descriptor } from './types.ts';
 const CHUNK_BYTES = 1024 * 1024;
 
 export interface WriteOptions {
-  /** Names the unfinished write, so that a later attempt goes on with it. */
-  readonly ref: string;
+  /**
+   * Names the unfinished write, so that a later attempt resumes it. containerd locks a ref, so the caller
+   * must wait for other writers. Without it the write has a ref of its own, and collides with none.
+   */
+  readonly ref?: string;
   /** Keeps the blob from the garbage collector, which may run at any time, until an image refers to it. */
   readonly lease: string;
   /** Unknown for a stream that is digested as it passes. */
@@ -32,6 +35,7 @@ export interface WriteOptions {
 /** Blobs by digest, in containerd's content store. */
 export class ContentStore {
   readonly #client: ContainerdClient;
+  #writeCount = 0;
 
   constructor(components: { client: ContainerdClient }) {
     this.#client = components.client;
@@ -43,9 +47,13 @@ export class ContentStore {
 
   /** Keeps a blob from the garbage collector during `lease`. Resolves with its size, if it exists. */
   async hold(digest: string, lease: string): Promise<number | undefined> {
+    await this.#addToLease(digest, lease);
+    return this.size(digest);
+  }
+
+  async #addToLease(digest: string, lease: string): Promise<void> {
     const resource = { id: digest, type: 'content' };
     await this.#client.call(this.#client.leases.addResource, { id: lease, resource });
-    return this.size(digest);
   }
 
   async size(digest: string): Promise<number | undefined> {
@@ -99,7 +107,7 @@ export class ContentStore {
   ): Promise<Descriptor> {
     const digest = sha256(data);
     const expected = { digest, size: data.length };
-    await this.write([data], { ref: `write-${digest}`, expected, ...init });
+    await this.write([data], { expected, ...init });
     return { mediaType, digest, size: data.length };
   }
 
@@ -110,12 +118,14 @@ export class ContentStore {
    * Throws SWM_INVALID_ARGUMENT for what is longer than expected or does not have the digest.
    */
   async write(source: Source, options: WriteOptions): Promise<Written> {
+    // If another writer commits the blob first, containerd ends this write without leasing the blob.
+    if (options.expected) await this.#addToLease(options.expected.digest, options.lease);
     return this.#write(source, options, typeof source === 'function');
   }
 
   async #write(source: Source, options: WriteOptions, resumes: boolean): Promise<Written> {
-    const { expected, labels, ref } = options;
-    const writer = new Writer(this.#client, options);
+    const { expected, labels, lease, ref = `${lease}-${this.#writeCount++}` } = options;
+    const writer = new Writer(this.#client, { ...options, ref });
     let result = expected;
     let start = 0;
     try {
@@ -130,7 +140,7 @@ export class ContentStore {
         if (labels) await this.label(result.digest, labels);
         return result;
       }
-      if (expected && !isSwarmError(error, 'SWM_INVALID_ARGUMENT')) throw error;
+      if (options.ref && !isSwarmError(error, 'SWM_INVALID_ARGUMENT')) throw error;
       writer.close();
       await this.#abort(ref);
       // What an earlier attempt left may be the reason: now all of it is asked for.
@@ -188,14 +198,16 @@ interface Written {
   readonly size: number;
 }
 
+type WriterOptions = WriteOptions & { readonly ref: string };
+
 /** One bidirectional Write call, in lock step: each message is answered before the next. */
 class Writer {
   readonly #client: ContainerdClient;
   readonly #call;
   readonly #answers;
-  readonly #options: WriteOptions;
+  readonly #options: WriterOptions;
 
-  constructor(client: ContainerdClient, options: WriteOptions) {
+  constructor(client: ContainerdClient, options: WriterOptions) {
     this.#client = client;
     this.#options = options;
     this.#call = client.duplex(client.content.write, options);

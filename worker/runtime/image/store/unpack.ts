@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers';
+import { KeyedLock } from '../../../../common/async/keyed-lock.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { ApplyRequest } from '../../../../proto/gen/containerd/diff.ts';
 import type { ContainerdClient } from '../../containerd/client.ts';
@@ -32,8 +33,8 @@ export class Unpacker {
   readonly #client: ContainerdClient;
   readonly #content: ContentStore;
   readonly #snapshotter: string;
-  /** Layers being applied, by chain id: images that share them wait for each other. */
-  readonly #active = new Map<string, Promise<void>>();
+  /** By chain ID. Callers share no result, since each has its own blob and lease. */
+  readonly #lock = new KeyedLock();
 
   constructor(components: UnpackerComponents) {
     this.#client = components.client;
@@ -59,13 +60,7 @@ export class Unpacker {
     ids: { chainId: string; parent: string; diffId: string },
     lease: string,
   ): Promise<void> {
-    const running = this.#active.get(ids.chainId);
-    if (running) return running;
-    const work = this.#applyOnce(layer, ids, lease).finally(() => {
-      this.#active.delete(ids.chainId);
-    });
-    this.#active.set(ids.chainId, work);
-    return work;
+    await this.#lock.run(ids.chainId, () => this.#applyOnce(layer, ids, lease));
   }
 
   /** Keeps a snapshot that exists already; false when there is none. */
@@ -86,7 +81,7 @@ export class Unpacker {
     const format = formatOf(await buffer(content.stream(layer.digest, HEAD_BYTES)));
     if (format !== 'bzip2' && format !== 'xz') return layer;
     const tar = await decompressed(content.stream(layer.digest));
-    return content.write(tar, { ref: `decompress-${lease}-${layer.digest}`, lease });
+    return content.write(tar, { lease });
   }
 
   async #applyOnce(

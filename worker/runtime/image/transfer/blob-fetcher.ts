@@ -1,4 +1,5 @@
 import type { Clock } from '../../../../common/async/clock.ts';
+import { KeyedLock } from '../../../../common/async/keyed-lock.ts';
 import { retry } from '../../../../common/async/retry.ts';
 import { isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
 import type { Logger } from '../../../../common/log/logger.ts';
@@ -34,31 +35,24 @@ export interface FetchInit {
 /** Downloads blobs into the content store, each once at a time, going on where it broke off. */
 export class BlobFetcher {
   readonly #parts: BlobFetcherComponents;
-  readonly #active = new Map<string, Promise<unknown>>();
+  readonly #lock = new KeyedLock();
 
   constructor(components: BlobFetcherComponents) {
     this.#parts = components;
   }
 
   async fetch(blob: Descriptor, init: FetchInit): Promise<void> {
-    for (;;) {
-      const running = this.#active.get(blob.digest);
-      if (!running) break;
-      // Whatever became of it: the write below finds the blob, or does it again.
-      await running.catch(() => {});
-      init.signal?.throwIfAborted();
-    }
     const { digest } = blob;
-    const work = withRetries(this.#parts, { ...init, digest }, () =>
-      this.#once(blob, init),
-    ).finally(() => this.#active.delete(digest));
-    this.#active.set(digest, work);
-    await work;
+    // The lock is free between attempts, since another pull may have a source that works.
+    await withRetries(this.#parts, { ...init, digest }, () =>
+      this.#lock.run(digest, () => this.#once(blob, init)),
+    );
   }
 
   async #once(blob: Descriptor, init: FetchInit): Promise<void> {
     const { exchange } = this.#parts;
     const { repository, survey } = init;
+    init.signal?.throwIfAborted();
     if (!exchange || !survey) {
       return this.#fromRegistry(blob, init);
     }
@@ -116,7 +110,7 @@ export class BlobFetcher {
         options,
       );
     const onRetry = () => line?.status('Waiting');
-    // A locked blob is being fetched by another daemon that shares this containerd.
+    // The lock is that of a write which has just ended, or of another daemon on this containerd.
     await retry(clock, { delayMs: RETRY_STEP_MS, isRetryable: isLocked, onRetry, signal }, write);
   }
 }

@@ -19,8 +19,10 @@ export class SharedWork<Message, Result> {
     caller: { listener?: (message: Message) => void; signal?: AbortSignal },
   ): Promise<Result> {
     let shared = this.#running.get(key);
-    if (!shared) {
-      shared = new Shared(work, this.#replayed, () => this.#running.delete(key));
+    if (!shared || shared.isAborted) {
+      shared = new Shared(work, this.#replayed, () => {
+        if (this.#running.get(key) === shared) this.#running.delete(key);
+      });
       this.#running.set(key, shared);
     }
     return shared.join(caller);
@@ -49,8 +51,12 @@ class Shared<Message, Result> {
     this.#result = Promise.resolve()
       .then(() => work(notify, this.#abort.signal))
       .finally(done);
-    // Each caller gets the failure; one that nobody waits for any more is none.
-    this.#result.catch(() => {});
+    // Each caller gets the failure. The abort stops the parts of the work that still run.
+    this.#result.catch((error: unknown) => this.#abort.abort(error));
+  }
+
+  get isAborted(): boolean {
+    return this.#abort.signal.aborted;
   }
 
   join(caller: { listener?: (message: Message) => void; signal?: AbortSignal }): Promise<Result> {
