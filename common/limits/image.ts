@@ -26,6 +26,8 @@ export const IMAGE_LIMITS = {
   layerUrls: { subject: 'URLs of a foreign layer that are tried', max: 8 },
   redirects: { subject: 'redirects of one request to a registry', max: 10 },
   name: { subject: 'repository name', max: 255, unit: 'characters' },
+  tagVersions: { subject: 'digests that a node remembers for one tag', max: 8 },
+  tagHistory: { subject: 'digests that it remembers for all tags', max: 4096 },
   registryReply: {
     subject: 'token or error reply of a registry, or output of a credential helper',
     max: MIB,

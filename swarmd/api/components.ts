@@ -18,6 +18,7 @@ import type { EventHub } from './events/event-hub.ts';
 import type { SwarmNodeApi } from './node-api.ts';
 import type { PortsInUse } from './ports-in-use.ts';
 import type { OpenRecovery } from './recovery.ts';
+import type { PeerImages } from './tag-versions.ts';
 
 /** What the routes work on. */
 export interface ApiComponents extends Pacing {
@@ -50,6 +51,8 @@ export interface ApiComponents extends Pacing {
   readonly checkMove?: VolumeCopier['check'];
   /** The names of the volumes whose standby copies this node has. */
   readonly standbyVolumes?: () => Promise<string[]>;
+  /** Undefined without the cluster API. */
+  readonly peerImages?: (request: FastifyRequest) => PeerImages | undefined;
   readonly entryProxies?: FindProxies;
   /** The volumes of all nodes; undefined without the cluster API. */
   readonly clusterVolumes?: (

@@ -11,6 +11,7 @@ import { auditRequests } from '../api/audit/hook.ts';
 import type { EntryProxies } from '../api/entry/proxies.ts';
 import type { ListenAddress, PortsInUse, RequestListener } from '../api/index.ts';
 import { rootListener } from '../api/root-listener.ts';
+import type { PeerImages } from '../api/tag-versions.ts';
 import type { NodeAudit } from '../audit/cluster-reader.ts';
 import type { AuditQuery } from '../audit/query.ts';
 import { networkDoctorRoutes } from '../diagnostics/doctor/route.ts';
@@ -24,6 +25,7 @@ import { Locator } from '../node-rpc/locator.ts';
 import { LINK_PROTOCOL, type WantedImage } from '../node-rpc/protocol.ts';
 import { NodeApiServer, type NodeApiServerComponents } from '../node-rpc/server/server.ts';
 import { clusterEngines } from './engines.ts';
+import { peerImages } from './images/peer-images.ts';
 import { readRemoteAudit } from './merge/audit.ts';
 import { containerRoutes } from './routes/containers.ts';
 import { eventRoutes } from './routes/events.ts';
@@ -66,6 +68,7 @@ export interface ClusterApi extends Startable {
   readonly volumes: Engines['volumes'];
   /** Replicates an image to another node. Rejects if that fails. */
   copyImage(nodeId: string, image: WantedImage, signal: AbortSignal): Promise<void>;
+  peerImages(request: FastifyRequest): PeerImages;
   entryProxies(request: FastifyRequest): EntryProxies;
   findHostListeners(request: FastifyRequest, ports: readonly PortConfig[]): Promise<PortsInUse>;
   readRemoteAudit(
@@ -101,6 +104,7 @@ export function createClusterApi(
     route: answer,
     volumes: allEngines.volumes,
     copyImage: (nodeId, image, signal) => requestCopy(engines, nodeId, image, signal),
+    peerImages: (request) => peerImages(new ClusterCall(parts, request)),
     entryProxies: (request) => remoteProxies(new ClusterCall(parts, request)),
     findHostListeners: (request, ports) =>
       findHostListeners({ call: new ClusterCall(parts, request), clock }, ports),

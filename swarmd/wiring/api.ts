@@ -51,6 +51,7 @@ export function createApi(
       userApiHost: () => parts.userApi?.optionHost,
       findHostListeners: (request, ports) => parts.clusterApi?.findHostListeners(request, ports),
       entryProxies: (request) => parts.clusterApi?.entryProxies(request),
+      peerImages: (request) => parts.clusterApi?.peerImages(request),
       clusterVolumes: (request) => parts.clusterApi?.volumes(request),
     },
     {

@@ -25,6 +25,7 @@ import { Assembler } from './image/store/assemble.ts';
 import { ContentStore } from './image/store/content.ts';
 import { hostPlatform, withCpuVariant } from './image/store/platform.ts';
 import { ImageStore } from './image/store/store.ts';
+import { TagHistory } from './image/store/tag-history.ts';
 import type { Platform } from './image/store/types.ts';
 import { Unpacker } from './image/store/unpack.ts';
 import { Puller } from './image/transfer/pull.ts';
@@ -70,6 +71,7 @@ export class Runtime implements Startable {
   readonly client: ContainerdClient;
   readonly content: ContentStore;
   readonly images: ImageStore;
+  readonly tags: TagHistory;
   readonly unpacker: Unpacker;
   readonly assembler: Assembler;
   /** Read at each use, so that a reload can change its fields. */
@@ -115,6 +117,7 @@ export class Runtime implements Startable {
     this.client = client;
     this.content = content;
     this.images = images;
+    this.tags = new TagHistory(components, init);
     this.unpacker = unpacker;
     this.assembler = new Assembler({ content, images, unpacker, snapshotter });
     this.registries = { insecureRegistries: [], ...init.registries };
@@ -126,6 +129,7 @@ export class Runtime implements Startable {
         client,
         content,
         images,
+        tags: this.tags,
         unpacker,
         assembler: this.assembler,
         exchange: this.exchange,

@@ -16,6 +16,8 @@ export interface Lookup {
   readonly found?: PinnedImage;
   /** Why the registry did not resolve it. `found` is then a digest that nodes have. */
   readonly error?: string | undefined;
+  /** A digest that the tag may have had after that of `found`. */
+  readonly newer?: string | undefined;
   /** The registry says that the tag does not exist, and no node has it. */
   readonly isMissing?: boolean;
 }
@@ -41,7 +43,11 @@ export async function lookUpTag(
   const path = `/distribution/${image}/json`;
   try {
     const answer = await registry(path);
-    return { found: pinnedAs(image, answer), error: answer.RegistryError };
+    return {
+      found: pinnedAs(image, answer),
+      error: answer.RegistryError,
+      newer: answer.NewerDigest,
+    };
   } catch (cause) {
     const error = errorMessage(cause);
     try {
@@ -57,7 +63,7 @@ export async function lookUpTag(
 /** `current` is what the service has under the same tag. */
 export function choosePin(
   image: string,
-  { found, error, isMissing }: Lookup,
+  { found, error, isMissing, newer }: Lookup,
   current: PinnedImage | undefined,
 ): Pin {
   // Neither another spelling of the same image nor a registry outage may restart tasks.
@@ -76,9 +82,10 @@ export function choosePin(
       refusal: `image ${image} does not exist in its registry, and no reachable node has it (${error}). Correct the name or push the image`,
     };
   }
+  const caveat = newer ? `, which may be older than ${newer}` : '';
   const effect =
     found && !current
-      ? 'using the digest that nodes have'
+      ? `using the digest that nodes have, ${digestOf(found)}${caveat}`
       : 'each node will use the image it has or can pull';
   return {
     pinned: current ?? found,

@@ -1,6 +1,6 @@
 import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
 import type { StackPlan, StackSpec } from '../../../common/api/stacks/stack.ts';
-import { imageOf } from '../../../common/docker/images/pin.ts';
+import { imageOf, type PinnedImage } from '../../../common/docker/images/pin.ts';
 import type { LoadedProject } from '../../compose/project.ts';
 import type { Context } from '../../output/context.ts';
 import { imageName } from '../../service/pin-image.ts';
@@ -59,10 +59,13 @@ export async function prepareStack(
 
   const pins = new ImagePins(context, deployed, options);
   const writtenName = (key: string) => imageName(imageOf(specs.get(key))?.image ?? '');
+  const isPartial = options.service.length > 0 && options.build !== false;
+  const builtEarlier = isPartial ? unselectedBuilds(loaded, keys, deployed) : [];
   const assemble = async (stack: StackSpec): Promise<PreparedStack> => {
     const selected = stack.Services.filter(({ Key }) => keys.has(Key));
-    // A service without `build` may name the image of one that has it.
-    const shared = new Map([...images].map(([key, image]) => [writtenName(key), image]));
+    // A service without `build` may name the image of one that has it, even of an unselected one.
+    const shared = new Map(builtEarlier);
+    for (const [key, image] of images) shared.set(writtenName(key), image);
     const pinned = await Promise.all(
       selected.map((service) => {
         const own = images.get(service.Key);
@@ -94,6 +97,19 @@ export async function prepareStack(
   await validate(draft);
   await run();
   return assemble(final.spec);
+}
+
+/** The deployed images of the services with `build` that are not in `keys`, by `imageName`. */
+function unselectedBuilds(
+  { project, disabledServices }: LoadedProject,
+  keys: ReadonlySet<string>,
+  deployed: ReadonlyMap<string, ServiceSpec>,
+): [string, PinnedImage][] {
+  const services = Object.entries({ ...disabledServices, ...project.services });
+  return services.flatMap(([key, { build, image }]) => {
+    const current = imageOf(deployed.get(serviceName(project.name, key)));
+    return build && image && current && !keys.has(key) ? [[imageName(image), current]] : [];
+  });
 }
 
 /** The named services, the others of their tasks, and those of their dependencies that do not exist yet. */

@@ -20,6 +20,7 @@ import { SYSTEM_KEYS } from '../../node-rpc/server/facts.ts';
 import { type Candidate, candidatesOf } from '../candidates.ts';
 import { fanOut } from '../images/fan-out.ts';
 import { type ImageSummary, mergeImages } from '../images/merge.ts';
+import { peerImages } from '../images/peer-images.ts';
 import { pruneImages } from '../images/prune.ts';
 import { removeImage } from '../images/remove.ts';
 import { resolveImage } from '../images/resolve.ts';
@@ -52,11 +53,14 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     const call = new ClusterCall(components, request);
     const path = withQuery(request, `/distribution/${request.params['*']}`);
     const { ref } = splitPath(request.params['*']);
-    if (new Query(request).flag('local')) return commonDigest(call, ref, path);
+    if (new Query(request).flag('local')) return commonDigest(call, ref);
     // An image that no node has may be in a registry.
     const found = current(call, ref).catch(() => current(call, idIn(ref) ?? ref));
     const having = (await found.catch(() => [])).map(({ node }) => node);
-    const node = having.includes(call.own) ? call.own : (having[0] ?? call.own);
+    const holder = having.includes(call.own) ? undefined : having[0];
+    const versions = holder ? await peerImages(call, [holder]).versions(ref) : [];
+    // A registry's tag is resolved here, since only a manager can compare the nodes' versions.
+    const node = holder && !versions.some(({ Source }) => Source === 'pulled') ? holder : call.own;
     return proxyRequest(call, reply, { node, path });
   });
 
@@ -111,11 +115,8 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
 }
 
 /** What the nodes have under a name. Throws SWM_NOT_FOUND, or SWM_CONFLICT if they disagree. */
-async function commonDigest(
-  call: ClusterCall,
-  name: string,
-  path: string,
-): Promise<DistributionInspect> {
+async function commonDigest(call: ClusterCall, name: string): Promise<DistributionInspect> {
+  const path = `/distribution/${name}/json?local=1`;
   const [answer, ...others] = await findOnNodes(call, path, `No such image: ${name}`);
   const first = contentOf<DistributionInspect>(answer);
   const digestOf = (one: NodeResponse) => contentOf<DistributionInspect>(one).Descriptor.digest;

@@ -29,6 +29,8 @@ interface Pull {
 const FRESH_MS = 10_000;
 /** An image that is here already is not held up by a registry that does not answer. */
 const REGISTRY_TIMEOUT_MS = 5_000;
+/** A rate limit counts as an outage. */
+const OUTAGE = ['SWM_UNAVAILABLE', 'SWM_TIMEOUT', 'SWM_RESOURCE_EXHAUSTED'] as const;
 
 /**
  * Gets images for tasks. A tag is compared with the registry and pulled when it moved; when the
@@ -97,7 +99,7 @@ export class ImagePuller {
 
   /** In a registry outage, the image that an earlier task pulled as `name:tag@digest` will do. */
   async #pinnedBefore(reference: string, error: unknown): Promise<string> {
-    if (!isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT')) throw error;
+    if (!isSwarmError(error, ...OUTAGE) || reference.includes('@')) throw error;
     const { images, logger } = this.#components;
     const known = await images.localDistribution(reference);
     if (known?.origin !== 'pinned') throw error;
@@ -144,11 +146,11 @@ export class ImagePuller {
   }
 }
 
-/** A host name that does not exist is a mistake in the image's name. A rate limit counts as an outage. */
+/** A host name that does not exist is a mistake in the image's name. */
 function pullFailed(error: unknown): never {
   if (error instanceof NoMatchingPlatform) return failedFor(TaskReason.UNSUPPORTED_PLATFORM)(error);
   const isOutage =
-    isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_TIMEOUT', 'SWM_RESOURCE_EXHAUSTED') &&
+    isSwarmError(error, ...OUTAGE) &&
     !causesOf(error).some((one) => errorCode(one) === 'ENOTFOUND');
   return failedFor(isOutage ? TaskReason.REGISTRY_UNREACHABLE : TaskReason.IMAGE_UNAVAILABLE)(
     error,

@@ -17,6 +17,7 @@ import { isIdAsName, parseReference } from '../../runtime/image/store/reference.
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store/store.ts';
 import { ownerOf } from '../../runtime/image/store/types.ts';
 import { chainIds } from '../../runtime/image/store/unpack.ts';
+import { localVersions } from '../../runtime/image/transfer/distribution.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { type ContainerRecord, imagesOf } from '../record/record.ts';
 import type {
@@ -151,16 +152,22 @@ export class Images implements ImagesApi {
   async distribution(
     reference: string,
     auth?: RegistryAuth,
+    onOverdue?: (error: Error) => void,
   ): ReturnType<ImagesApi['distribution']> {
     const { puller } = this.#parts.runtime;
     const parsed = parseReference(reference);
     return (
-      (isIdAsName(parsed) && (await puller.held(reference))) || puller.distribution(parsed, auth)
+      (isIdAsName(parsed) && (await puller.held(reference))) ||
+      puller.distribution(parsed, auth, onOverdue)
     );
   }
 
   localDistribution(reference: string): ReturnType<ImagesApi['localDistribution']> {
     return this.#parts.runtime.puller.held(reference);
+  }
+
+  localVersions(reference: string): ReturnType<ImagesApi['localVersions']> {
+    return localVersions(this.#parts.runtime, reference);
   }
 
   login(auth: RegistryAuth): Promise<void> {

@@ -7,7 +7,7 @@ import type {
   PullState,
   RegistryAuth,
 } from '../../runtime/image/store/types.ts';
-import type { Distribution } from '../../runtime/image/transfer/pull.ts';
+import type { Distribution, LocalVersion } from '../../runtime/image/transfer/distribution.ts';
 
 export interface ImageSummary {
   readonly id: string; // sha256:<hex> of the config
@@ -144,8 +144,14 @@ export interface ImagesApi {
   holders(reference: string, nodeIds: readonly string[]): Promise<readonly string[]>;
   /** Verifies credentials with their `serveraddress`. Throws SWM_UNAUTHENTICATED if rejected. */
   login(auth: RegistryAuth): Promise<void>;
-  /** A reference's digest and platforms in its registry. */
-  distribution(reference: string, auth?: RegistryAuth): Promise<Distribution>;
+  /** A reference's digest and platforms in its registry. `onOverdue` tells of a likely outage. */
+  distribution(
+    reference: string,
+    auth?: RegistryAuth,
+    onOverdue?: (error: Error) => void,
+  ): Promise<Distribution>;
   /** The same from this node's images, without asking the registry. */
   localDistribution(reference: string): Promise<Distribution | undefined>;
+  /** The digests that this node knows for a tag. */
+  localVersions(reference: string): Promise<LocalVersion[]>;
 }

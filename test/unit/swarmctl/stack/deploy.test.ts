@@ -180,6 +180,14 @@ test('--service adds the dependencies that are missing', async () => {
   assert.deepEqual(lastRequest().Only, ['c', 'b']);
 });
 
+test('--service uses the image that an unselected service has built', async () => {
+  await buildTag();
+  project.compose({ services: { cron: { image: 'shop' }, web: { image: 'shop', build: 'web' } } });
+  const image = `shop:0123456789ab@${digest('1')}`;
+  serve({}, { web: image, cron: image });
+  assert.equal((await deployedImages('--service', 'cron'))[0], image);
+});
+
 test('the wait survives a broken stream, a server error and a lagging manager', async () => {
   serveWatches([
     jsonLines(status('deploying')),

@@ -169,7 +169,13 @@ export interface Answer {
 type ExtraComponents = Partial<
   Pick<
     ApiComponents,
-    'audit' | 'backupExecutor' | 'checkMove' | 'clock' | 'entryProxies' | 'readRemoteAudit'
+    | 'audit'
+    | 'backupExecutor'
+    | 'checkMove'
+    | 'clock'
+    | 'entryProxies'
+    | 'peerImages'
+    | 'readRemoteAudit'
   >
 >;
 

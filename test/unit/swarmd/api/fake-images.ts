@@ -127,6 +127,10 @@ export class FakeImages implements ImagesApi {
     if (password === 'wrong') throw new SwarmError('SWM_UNAUTHENTICATED', 'unauthorized');
   }
 
+  async localVersions(): Promise<never[]> {
+    return [];
+  }
+
   async localDistribution(): Promise<undefined> {}
 
   async distribution(reference: string) {

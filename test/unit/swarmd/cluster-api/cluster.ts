@@ -41,6 +41,7 @@ export async function testCluster(
   audit?: AuditLogs,
 ): Promise<TestCluster> {
   const manager: ApiBench = await apiBench({
+    peerImages: (request) => api.peerImages(request),
     entryProxies: (request) => api.entryProxies(request),
     ...(audit && {
       audit: audit.manager,

@@ -222,6 +222,7 @@ export class FakeEngine {
     const partial: Partial<EngineApi['images']> = {
       inspect,
       localOnlyBytes: async (reference) => this.images[reference]?.localOnlyBytes ?? 0,
+      localVersions: async () => [],
       localDistribution: async () => undefined,
       pull: async (reference) => {
         this.pulls.push(reference);

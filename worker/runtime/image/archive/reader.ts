@@ -96,9 +96,7 @@ async function storeBlob(
 ): Promise<Descriptor> {
   const { head, whole } = await peek(blob.entry);
   const { hex, lease, size } = blob;
-  const options = hex
-    ? { lease, expected: { digest: `sha256:${hex}`, size } }
-    : { lease };
+  const options = hex ? { lease, expected: { digest: `sha256:${hex}`, size } } : { lease };
   const stored = await content.write(whole, options);
   return { mediaType: layerMediaType(formatOf(head)), ...stored };
 }

@@ -88,6 +88,14 @@ export class Repository {
     });
   }
 
+  /** A tag's digest, by one HEAD to the endpoint in use. Undefined if that fails. */
+  resolve(tag: string): Promise<string | undefined> {
+    const { open } = this.#candidates[this.#current] as Candidate;
+    return open()
+      .then((endpoint) => endpoint.resolve(tag))
+      .catch(() => undefined);
+  }
+
   /** The bytes of a blob from `offset` on. */
   async *blob(blob: WantedBlob, offset: number): AsyncGenerator<Uint8Array> {
     const { first, rest } = await this.#withFallback(async (endpoint) => {

@@ -17,7 +17,7 @@ import { type Descriptor, type ImageConfig, type Manifest, ownerOf } from './typ
 
 /** On a name that was pulled: the digest it had at the registry, of an index often. */
 const PULLED_LABEL = 'swarm/repo-digest';
-/** On a digest name that was pulled as `name:tag@digest`, as tasks do: that `name:tag`. */
+/** On a digest name that 0.4.0 or earlier pulled as `name:tag@digest`: that `name:tag`. */
 const PINNED_TAG_LABEL = 'swarm/pinned-tag';
 /** On the record of a committed image's ID: the ID of its container's image. */
 const PARENT_LABEL = 'swarm/parent';
@@ -151,28 +151,32 @@ export class ImageStore {
    * Makes `name` stand for `target`, whatever it stood for before. Without `repoDigest` it keeps that
    * which it had for the same image.
    */
-  async setName(
-    name: string,
-    target: Descriptor,
-    repoDigest?: string,
-    pinnedTag?: string,
-  ): Promise<void> {
+  async setName(name: string, target: Descriptor, repoDigest?: string): Promise<void> {
     const before = repoDigest === undefined ? await this.get(name) : undefined;
     const known = before?.target.digest === target.digest ? before.repoDigest : repoDigest;
-    await this.#put(name, target, {
-      ...(known && { [PULLED_LABEL]: known }),
-      ...(pinnedTag && { [PINNED_TAG_LABEL]: pinnedTag }),
-    });
+    await this.#put(name, target, known ? { [PULLED_LABEL]: known } : {}, `labels.${PULLED_LABEL}`);
   }
 
-  /** The digest name that was last pulled for a canonical `name:tag`. */
-  async pinnedAs(tag: string): Promise<ImageName | undefined> {
+  /** As `get`, but a digest also finds a tag that was pulled with it. */
+  async find(name: string): Promise<ImageName | undefined> {
+    return (await this.get(name)) ?? this.#byDigest(name);
+  }
+
+  /** The digest names that earlier releases pulled for a canonical `name:tag`, newest first. */
+  async pinnedAs(tag: string): Promise<ImageName[]> {
     const request = { filters: [labelFilter({ [PINNED_TAG_LABEL]: tag })] };
     const { images } = await this.#client.call(this.#client.images.list, request);
-    return images.map(nameOf).sort((a, b) => b.setAt - a.setAt)[0];
+    return images
+      .map((record) => ({ ...nameOf(record), setAt: record.createdAt?.getTime() ?? 0 }))
+      .sort((a, b) => b.setAt - a.setAt);
   }
 
-  async #put(name: string, target: Descriptor, labels: Record<string, string>): Promise<void> {
+  async #put(
+    name: string,
+    target: Descriptor,
+    labels: Record<string, string>,
+    labelMask = 'labels',
+  ): Promise<void> {
     const { images } = this.#client;
     const { mediaType, digest, size } = target;
     const image = { name, target: { mediaType, digest, size, annotations: {} }, labels };
@@ -180,7 +184,7 @@ export class ImageStore {
       await this.#client.call(images.create, CreateImageRequest.fromPartial({ image }));
     } catch (error) {
       if (!isAlreadyExists(error)) throw error;
-      const updateMask = ['target', 'labels'];
+      const updateMask = ['target', labelMask];
       const request = UpdateImageRequest.fromPartial({ image, updateMask });
       await this.#client.call(images.update, request);
     }
@@ -240,7 +244,7 @@ export class ImageStore {
       if (/^(sha256:)?[0-9a-f]{64}$/.test(text)) return undefined;
       throw error;
     }
-    const found = (await this.get(name)) ?? (await this.#byDigest(name));
+    const found = await this.find(name);
     return found ? this.load(found.target) : this.#byRepositoryAndId(name);
   }
 

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../../common/async/clock.ts';
-import { within } from '../../../../common/async/deadline.ts';
+import { endsWithin, within } from '../../../../common/async/deadline.ts';
 import { Semaphore } from '../../../../common/async/semaphore.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import type { ProgressMessage } from '../../../../common/docker/images/pull-progress.ts';
@@ -25,36 +25,42 @@ import type { ContentStore } from '../store/content.ts';
 import { explainDiskFull } from '../store/disk-full.ts';
 import {
   type FetchedManifest,
-  manifestOf,
   parseImageConfig,
-  parseIndex,
   parseManifest,
   sha256,
 } from '../store/documents.ts';
 import { CONTENT_REFERENCE } from '../store/gc-labels.ts';
 import { checkDocumentLimits, checkManifestLimits } from '../store/image-limits.ts';
 import { platformText } from '../store/platform.ts';
-import { idIn, isIdAsName, parseReference } from '../store/reference.ts';
+import { isIdAsName } from '../store/reference.ts';
 import type { ImageStore, StoredImage } from '../store/store.ts';
+import type { TagHistory } from '../store/tag-history.ts';
 import type { Progress, PullState, RegistryAuth } from '../store/types.ts';
-import { type ImageConfig, isIndexType, ownerOf, type Platform } from '../store/types.ts';
+import { type ImageConfig, ownerOf, type Platform } from '../store/types.ts';
 import { chainIds, type Unpacker } from '../store/unpack.ts';
 import { ActivePulls } from './active-pulls.ts';
 import { BlobFetcher } from './blob-fetcher.ts';
+import { type Distribution, describe, localDistribution } from './distribution.ts';
 import { ImageSource } from './image-source.ts';
 import { LayerProgress } from './layer-progress.ts';
 import { PullLeases } from './pull-leases.ts';
-import { isAttachment, type Selection, selectManifest } from './select-manifest.ts';
+import { type Selection, selectManifest } from './select-manifest.ts';
 import { SharedWork } from './shared-work.ts';
 
 const PARALLEL_DOWNLOADS = 4;
 /** The CLI waits for this before it makes a service. */
 const DISTRIBUTION_TIMEOUT_MS = 15_000;
+/** After this, a caller that knows an earlier digest may assume an outage. */
+const OVERDUE_MS = 5_000;
+const SLOW_REGISTRIES_MAX = 1_000;
+/** How long a finished pull waits for the registry's digest of its tag. */
+const TAG_CHECK_TIMEOUT_MS = 1_000;
 
 export interface PullerComponents {
   readonly client: ContainerdClient;
   readonly content: ContentStore;
   readonly images: ImageStore;
+  readonly tags: TagHistory;
   readonly unpacker: Unpacker;
   readonly assembler: Assembler;
   readonly clock: Clock;
@@ -62,15 +68,6 @@ export interface PullerComponents {
   readonly newLeaseId: () => string;
   /** Undefined where no other node is to be asked. */
   readonly exchange?: Exchange | undefined;
-}
-
-export interface Distribution {
-  readonly mediaType: string;
-  readonly digest: string;
-  readonly size: number;
-  readonly platforms: Platform[];
-  /** Of a local image: how it got the name. `pinned` is a pull of `name:tag@digest`. */
-  readonly origin?: 'local' | 'pulled' | 'pinned';
 }
 
 export interface PullOptions {
@@ -94,6 +91,8 @@ export class Puller {
   readonly #backoff: Backoff;
   readonly #fetcher: BlobFetcher;
   readonly #builtRepositories = new Set<string>();
+  /** Registries whose last answer came late. */
+  readonly #slow = new Set<string>();
   readonly #leases: PullLeases;
   readonly #shared = new SharedWork<PullEvent, StoredImage>({
     replayed: (event) => !('pullState' in event) && event.progress === undefined,
@@ -137,33 +136,42 @@ export class Puller {
     return this.#leases.releaseAll();
   }
 
-  /** What a registry has under a name, without pulling it. Throws SWM_TIMEOUT after 15 s. */
-  distribution(reference: Reference, auth?: RegistryAuth): Promise<Distribution> {
+  /**
+   * What a registry has under a name, without pulling it. Throws SWM_TIMEOUT after 15 s. Calls
+   * `onOverdue` before that, unless the registry is known to be slow or its mirrors may take the time.
+   */
+  async distribution(
+    reference: Reference,
+    auth?: RegistryAuth,
+    onOverdue?: (error: SwarmError) => void,
+  ): Promise<Distribution> {
+    const { clock } = this.#parts;
+    const { domain } = reference;
+    const timeout = (ms: number) =>
+      new SwarmError(
+        'SWM_TIMEOUT',
+        `${domain} did not return the manifest of ${familiarReference(reference)} within ${ms / 1000} s`,
+      );
+    const isSlow =
+      this.#slow.has(domain) || this.#hosts.mirrors?.some(({ registry }) => registry === domain);
+    const timer =
+      onOverdue && !isSlow
+        ? clock.setTimer(OVERDUE_MS, () => onOverdue(timeout(OVERDUE_MS)))
+        : undefined;
+    const start = clock.monotonic();
     const ms = DISTRIBUTION_TIMEOUT_MS;
-    const text = `${reference.domain} did not return the manifest of ${familiarReference(reference)} within ${ms / 1000} s`;
-    const late = () => new SwarmError('SWM_TIMEOUT', text);
-    return within(this.#parts.clock, { ms, late }, (signal) =>
+    const found = await within(clock, { ms, late: () => timeout(ms) }, (signal) =>
       this.#look(reference, this.#open(reference, auth, signal)),
-    );
+    ).finally(() => timer?.cancel());
+    if (clock.monotonic() - start < OVERDUE_MS / 2) this.#slow.delete(domain);
+    else if (this.#slow.size < SLOW_REGISTRIES_MAX) this.#slow.add(domain);
+    if (!reference.digest) await this.#parts.tags.record(canonicalName(reference), found.digest);
+    return found;
   }
 
-  /** The same for what this node has under a name or an id. Undefined when that is nothing. */
-  async held(text: string): Promise<Distribution | undefined> {
-    const { content, images } = this.#parts;
-    const name = canonicalName(parseReference(text));
-    const tagged = await images.get(name);
-    const named = tagged ?? (await images.pinnedAs(name));
-    const id = named ? undefined : idIn(text);
-    const nameless = id ? await images.resolve(id).catch(() => undefined) : undefined;
-    const target = named?.target ?? nameless?.manifestDescriptor;
-    if (!target) return undefined;
-    const repoDigest = named?.repoDigest;
-    const digest = repoDigest && (await content.has(repoDigest)) ? repoDigest : target.digest;
-    const found = await describe(manifestOf(await content.read(digest)), (config) =>
-      content.readJson(config),
-    );
-    if (!repoDigest) return { ...found, origin: 'local' };
-    return { ...found, origin: tagged ? 'pulled' : 'pinned' };
+  /** The same for what this node has under a name or an ID. */
+  held(text: string): Promise<Distribution | undefined> {
+    return localDistribution(this.#parts, text);
   }
 
   #open(reference: Reference, auth: RegistryAuth | undefined, signal: AbortSignal): Repository {
@@ -211,15 +219,13 @@ export class Puller {
         status: `${reference.domain} did not supply the image: using a copy in the swarm`,
       });
     }
+    const recorded = this.#recordTag(reference, source.repository, top.descriptor.digest);
     const pulled = this.#leases.run(top.descriptor.digest, async (lease) => {
       const labels = originLabels(source);
       const context = { name, source, labels, lease, onPullState, progress, signal };
       const stored = await this.#fetchImage(selection.manifest, context);
       await this.#keepIndexes(selection, { labels, lease });
-      // Peers serve a digest under any name, so only the registry's copy may stand in for the tag.
-      const isPinned = reference.tag && reference.digest && source.repository;
-      const tag = isPinned ? canonicalName({ ...reference, digest: undefined }) : undefined;
-      await images.setName(name, stored.manifestDescriptor, top.descriptor.digest, tag);
+      await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
       const origin = canonicalName({ ...reference, digest: top.descriptor.digest });
       if (source.repository) await images.setId(stored, origin);
       return stored;
@@ -227,6 +233,7 @@ export class Puller {
     const image = await pulled.catch((error: unknown) => {
       throw explainDiskFull(familiarName(reference), error);
     });
+    await endsWithin(this.#parts.clock, TAG_CHECK_TIMEOUT_MS, recorded);
     const same = before?.target.digest === image.manifestDescriptor.digest;
     const familiar = familiarReference(reference);
     progress({ status: `Digest: ${top.descriptor.digest}` });
@@ -238,15 +245,28 @@ export class Puller {
     return image;
   }
 
+  /** Any user can write any digest after a tag, so the registry is asked what the tag means. */
+  async #recordTag(
+    reference: Reference,
+    repository: Repository | undefined,
+    pulled: string,
+  ): Promise<void> {
+    const { digest, tag } = reference;
+    const current = digest ? tag && (await repository?.resolve(tag)) : pulled;
+    if (current)
+      await this.#parts.tags.record(canonicalName({ ...reference, digest: undefined }), current);
+  }
+
   /** Keeps the indexes as long as the manifest: for peers, and to compare a tag without a GET. */
   async #keepIndexes(
     { indexes, manifest }: Selection,
     init: { labels: Record<string, string>; lease: string },
   ): Promise<void> {
     const { content } = this.#parts;
-    for (const [depth, { data, descriptor }] of indexes.entries()) {
+    for (const { data, descriptor } of indexes) {
       const { digest } = await content.writeBuffer(data, descriptor.mediaType, init);
-      const label = `${CONTENT_REFERENCE}.index${depth > 0 ? `.${depth}` : ''}`;
+      // One label for each, since the indexes of several tags may list the same manifest.
+      const label = `${CONTENT_REFERENCE}.index.${digest}`;
       await content.label(manifest.descriptor.digest, { [label]: digest });
     }
   }
@@ -309,25 +329,6 @@ interface FetchContext {
   readonly progress: Progress;
   readonly onPullState: (pullState: PullState) => void;
   readonly signal: AbortSignal;
-}
-
-async function describe(
-  { data, descriptor }: FetchedManifest,
-  readConfig: (digest: string) => Promise<ImageConfig>,
-): Promise<Distribution> {
-  const { mediaType, digest, size } = descriptor;
-  if (isIndexType(mediaType)) {
-    const { manifests } = parseIndex(data);
-    // An entry without a platform may hold any, so the list must not restrict where tasks run.
-    const isComplete = manifests.every(
-      (entry) => entry.platform?.architecture || isAttachment(entry),
-    );
-    const platforms = isComplete ? manifests.flatMap(({ platform }) => platform ?? []) : [];
-    return { mediaType, digest, size, platforms };
-  }
-  const { architecture, os, variant } = await readConfig(parseManifest(data).config.digest);
-  const platforms = [{ architecture, os, ...(variant ? { variant } : {}) }];
-  return { mediaType, digest, size, platforms };
 }
 
 function checkOs({ os }: ImageConfig): void {

@@ -252,6 +252,22 @@ describe('pulls', { skip: skipReason }, () => {
     assert.equal((await pull(registry)).id, moved.id);
   });
 
+  it('by digest stand in for a tag only if the registry agrees', async (t) => {
+    const registry = await MockRegistry.open(t);
+    const { images } = lab.engine;
+    const other = await registry.image();
+    const entry = { ...(await registry.image()).entry, platform: HOST };
+    const sameManifest = registry.index([entry, { ...other.entry, platform: OTHER }]);
+    const current = registry.index([entry]);
+    for (const { digest } of [current, sameManifest, other.entry])
+      await pull(registry, {}, `app:latest@${digest}`);
+    const known = async () => (await images.localDistribution(`${registry.host}/app`))?.digest;
+    assert.equal(await known(), current.digest);
+    // A removal runs containerd's garbage collector, which must keep both indexes.
+    await images.remove(other.id, { force: true, noprune: false });
+    assert.equal(await known(), current.digest);
+  });
+
   it('of all images stop after a long Retry-After', async (t) => {
     const registry = await MockRegistry.open(t);
     registry.quirk = (_, r) =>
