@@ -28,7 +28,7 @@ const ingress = Network.fromPartial({
   ipam: { configs: [{ family: 4, subnet: '10.0.0.0/24', gateway: '10.0.0.1' }] },
 });
 
-test('each overlay of a task becomes an endpoint with its service', () => {
+test('each overlay of a task becomes an endpoint with its service, the ingress last', () => {
   const task = Task.fromPartial({
     id: 't1',
     serviceId: 'svc-1',
@@ -61,6 +61,18 @@ test('each overlay of a task becomes an endpoint with its service', () => {
     [
       {
         endpointId: 'e0',
+        addresses: ['10.0.1.5/24'],
+        taskId: 't1',
+        service: {
+          id: 'svc-1',
+          name: 'web',
+          virtualIp: '10.0.1.2',
+          aliases: ['www'],
+          ingressPorts: [],
+        },
+      },
+      {
+        endpointId: 'e1',
         addresses: ['10.0.0.7/24'],
         taskId: 't1',
         service: {
@@ -80,18 +92,6 @@ test('each overlay of a task becomes an endpoint with its service', () => {
               proxyProtocol: 0,
             },
           ],
-        },
-      },
-      {
-        endpointId: 'e1',
-        addresses: ['10.0.1.5/24'],
-        taskId: 't1',
-        service: {
-          id: 'svc-1',
-          name: 'web',
-          virtualIp: '10.0.1.2',
-          aliases: ['www'],
-          ingressPorts: [],
         },
       },
     ],
