@@ -42,5 +42,8 @@ export function mayCollide(a: string, b: string): boolean {
   return withoutNumbers(a) === withoutNumbers(b);
 }
 
-/** A service label: the name of the network that gives new tasks `eth0` and the first address of their hostname. */
-export const PRIMARY_NETWORK_LABEL = 'swarm.primary-network';
+/**
+ * A service label: the name of the network that gives new tasks `eth0` and the first address of their hostname.
+ * It is outside `swarm.*`, where older managers refuse a deployer's unknown labels.
+ */
+export const PRIMARY_NETWORK_LABEL = 'swarm/primary-network';

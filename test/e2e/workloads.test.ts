@@ -102,7 +102,7 @@ test('a rotated secret reaches its service', { skip }, async (t) => {
   assert.equal(await inTask('reader', 'cat /run/secrets/pw'), 'two');
 });
 
-test('an unready task resolves by its own name, but not by its service', { skip }, async (t) => {
+test('an unready task resolves by its own name, but not in tasks.SERVICE', { skip }, async (t) => {
   await swarmctl('network create -d overlay back');
   await create(t, 'sick', '-d --network back --health-cmd false --health-start-period 1h');
   const lookUp = (name: string) =>

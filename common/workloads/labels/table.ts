@@ -12,7 +12,6 @@ import { VERSION_LABEL, VERSION_OF_LABEL } from '../file-versions.ts';
 import { optionLabel } from '../options/labels.ts';
 import { SERVICE_OPTION_NAMES, SERVICE_OPTIONS } from '../options/table.ts';
 import { AUTOSCALE_LABEL, CANARY_LABEL } from '../policies/labels.ts';
-import { PRIMARY_NETWORK_LABEL } from '../service-names.ts';
 import { ALLOW_LABEL } from './allow-label.ts';
 import { LISTEN_TIMEOUT_LABEL } from './listen-timeout.ts';
 import { REBALANCE_LABEL } from './rebalance-label.ts';
@@ -59,7 +58,6 @@ const ROWS: readonly Row[] = [
   [ALLOW_LABEL, 'deployer', ['service'], 'The clients that published ports admit'],
   [CANARY_LABEL, 'deployer', ['service'], 'The canary policy of updates'],
   [AUTOSCALE_LABEL, 'deployer', ['service'], 'The range and targets of autoscaling'],
-  [PRIMARY_NETWORK_LABEL, 'deployer', ['service'], "The network of the hostname's first address"],
   [REBALANCE_LABEL, 'deployer', ['service'], 'Automatic rebalancing'],
   [LISTEN_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update waits for a listener'],
   [RESPONSE_TIMEOUT_LABEL, 'deployer', ['service'], 'How long an update tolerates bad responses'],

@@ -53,8 +53,12 @@ export class Networks {
    * Compose's primary network has the highest `priority`, and then the first key. A label names it where it is
    * not the first attachment, because reordering those would replace running tasks.
    */
-  primaryLabel({ service: { network_mode, networks = {} } }: ServiceScope): Record<string, string> {
+  primaryLabel({ service, deployed }: ServiceScope): Record<string, string> {
+    const { network_mode, networks = {} } = service;
     const priorityOf = (key: string): number => networks[key]?.priority ?? 0;
+    const isAsked = Object.keys(networks).some((key) => priorityOf(key) !== 0);
+    // Peers may depend on the primary network that a deployed service has.
+    if (deployed && !deployed.Labels?.[PRIMARY_NETWORK_LABEL] && !isAsked) return {};
     const names = (network_mode ? [] : Object.keys(networks))
       .sort()
       .sort((a, b) => priorityOf(b) - priorityOf(a))

@@ -233,3 +233,17 @@ test('bad values are refused with the cause', () => {
     /has the same name/,
   );
 });
+
+test("the primary network is Compose's, and only a priority changes that of a deployed service", () => {
+  const rest = 'networks: { a: { name: z }, b: { name: y } }';
+  const { web } = convertWeb('networks: [b, a]', { rest });
+  const primary = (keys: string, Labels: Record<string, string>) => {
+    const deployed = new Map([['app_web', { ...web, Labels }]]);
+    const next = convertWeb(`networks: ${keys}`, { rest, deployed }).web;
+    assert.deepEqual(next.TaskTemplate, web.TaskTemplate);
+    return next.Labels?.['swarm/primary-network'];
+  };
+  assert.equal(primary('[b, a]', { ...web.Labels }), 'z');
+  assert.equal(primary('[b, a]', {}), undefined);
+  assert.equal(primary('{ a: { priority: 1 }, b: {} }', {}), 'z');
+});

@@ -170,6 +170,10 @@ export const SAMPLES: readonly object[] = [
     ],
   }),
   withDb({ container_name: 'ab', links: ['db:b'], volumes_from: ['db'] }, { volumes: ['/data'] }),
+  {
+    services: { web: { image: 'web', networks: { a: {}, b: { priority: 1 } } } },
+    networks: { a: {}, b: {} },
+  },
   web({ network_mode: 'host', tmpfs: ['/run'] }),
   web({
     networks: {
