@@ -22,6 +22,7 @@ case $name in
   raft-data) packaging/build.sh raft && run test/unit/raft/conformance/main.ts "$@" ;;
   differential) run test/compat/differential/main.ts "$@" ;;
   defaults) run test/compat/defaults/main.ts "$@" ;;
+  compose) in_lab compose test/compat/compose/main.ts "$@" ;;
   first-release) run --test test/compat/state/upgrade-first-release.ts "$@" ;;
   record-api) in_lab record test/compat/api/record.ts "$@" ;;
   record-state) in_lab compat test/compat/state/write-fixture.ts "$@" ;;

@@ -1,0 +1,2 @@
+import type { Accepted } from './verdict.ts';
+export const ACCEPTED: readonly Accepted[] = [];
