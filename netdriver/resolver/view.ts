@@ -2,6 +2,7 @@ import type { Question } from 'dns-packet';
 import type { StackNames } from '../../proto/gen/swarm/dns.ts';
 import { HOST, type Netns } from '../kernel/types.ts';
 import { hasName, subjectOf, withoutNetwork } from './answer.ts';
+import { composeNameTables } from './compose-names.ts';
 import type { Upstream } from './forwarder.ts';
 import type { HostResolvConf } from './host-resolv-conf.ts';
 import { linkTable, type NameTable } from './name-table.ts';
@@ -98,7 +99,12 @@ export function visibleTables(
   const started = dependencies ? tables.map(({ table }) => table.select(dependencies)) : [];
   const hasVip = (table: NameTable) =>
     [name, withoutNetwork(name, table)].some((one) => table.stable.has(one));
-  return [...linked, ...started.filter(hasVip)];
+  const replicas = composeNameTables(
+    name,
+    tables.map(({ table }) => table),
+    stack,
+  );
+  return [...linked, ...started.filter(hasVip), ...replicas];
 }
 
 /** A name that the asker's stack declares never falls through to another stack's alias. */

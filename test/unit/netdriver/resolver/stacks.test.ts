@@ -129,3 +129,25 @@ test("the fallback resolver's manifest keeps each asker's stack, and stores it o
   assert.equal(JSON.stringify(stacks), JSON.stringify([shop, undefined, shop]));
   assert.equal(stacks[0], stacks[2]);
 });
+
+test("Compose's name of a container leads to the task of that slot", () => {
+  const hyphenated = task('my-blog_job-runner', '10.0.2.9', []);
+  for (const stack of [shop, undefined]) {
+    const ask = resolverOf(stack, [{ ...ownDb, unready: true }, hyphenated]);
+    assert.equal(ask('Shop-db-1'), '10.0.2.3');
+    assert.equal(ask('my-blog-job-runner-1'), '10.0.2.9');
+    assert.equal(ask('blog-web-1', 'AAAA'), 'fd00::4');
+    for (const name of ['shop-db-2', 'shop-db', 'db-1', 'shop-db-1.example.com'])
+      assert.equal(ask(name), 'forward', name);
+  }
+});
+
+test("Compose's name hides no container, and does not lead a stack to another's service", () => {
+  const container = { ip: '10.0.2.7', names: ['shop-db-1'] };
+  assert.equal(resolverOf(shop, [ownDb, container])('shop-db-1'), container.ip);
+  const stack = StackNames.fromPartial({
+    stack: 'a-b',
+    services: [{ name: 'a-b_c', networks: [{ network: 'Back' }] }],
+  });
+  assert.equal(resolverOf(stack, [task('a_b-c', '10.0.2.8', [])])('a-b-c-1'), 'forward');
+});
