@@ -2,15 +2,12 @@
 
 import type { Advice } from '../../../common/api/health/remedies.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
+import { hostsIn } from '../../../common/workloads/tasks/health-check-hosts.ts';
 import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ContainerSpec, ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { hasOneReplica } from './modes.ts';
 import { nameOf, networksOf } from './specs.ts';
-
-const HOST_FLAG = /^(-h|--host(name)?|--server|host(name)?:?)$/;
-/** Their last argument is a host. */
-const CLIENT = /(^|\/)(curl|wget|ping|nslookup|getent)$/;
 
 export function selfCheckWarnings(tx: ReadTx, spec: ServiceSpec | undefined): string[] {
   if (hasOneReplica(spec) && (spec?.autoscale?.max ?? 1) <= 1) return [];
@@ -58,25 +55,4 @@ function calledName(
 function namesInHostsFile({ hostname = '', hosts = [] }: Partial<ContainerSpec> = {}): Set<string> {
   const names = [hostname, ...hostname.split('.', 1), ...hosts.flatMap((line) => line.split(' '))];
   return new Set(names.map((name) => name.toLowerCase()));
-}
-
-/** The words that stand where a host does. A service's name is often also that of a user or a program. */
-function hostsIn(test: readonly string[]): string[] {
-  const commands = test
-    .slice(1)
-    .join(' ')
-    .toLowerCase()
-    .split(/[;&|>\n]/);
-  return commands.flatMap((command) => {
-    const words = command.split(/[\s"'`(),={}]+/).filter(Boolean);
-    const hasClient = words.some((word) => CLIENT.test(word));
-    return words.flatMap((word, index) => {
-      const inAddress =
-        /(?::\/\/(?:[^/@]*@)?|\/dev\/tcp\/)([\w.-]+)/.exec(word) ?? /^([\w.-]+):[\d$]/.exec(word);
-      if (inAddress) return inAddress.slice(1);
-      const [before = '', after] = [words[index - 1], words[index + 1]];
-      const isHost = HOST_FLAG.test(before) || (after ? /^\d{2,5}$/.test(after) : hasClient);
-      return isHost ? word.split('/', 1) : [];
-    });
-  });
 }

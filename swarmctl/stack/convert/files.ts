@@ -7,6 +7,7 @@ import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { referencesOf } from '../../compose/load/normalize.ts';
 import type { Config } from '../../compose/project.ts';
+import { defaultMode } from './file-modes.ts';
 import type { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, stackLabels } from './scope.ts';
 
@@ -23,8 +24,6 @@ export const DATA_LIMITS = {
   secrets: CLUSTER_LIMITS.secretBytes,
   configs: CLUSTER_LIMITS.configBytes,
 } as const;
-
-const DEFAULT_MODE = 0o444;
 
 export function addDeclaredFiles(stack: StackScope, kind: FileKind): void {
   const skipped = kind === 'secrets' ? buildOnlySecrets(stack) : undefined;
@@ -78,15 +77,17 @@ export function dataOf(
   return report.at('environment').refuse(`the variable ${environment} is not set`);
 }
 
-export function declaredFileMounts({ stack, service }: ServiceScope, kind: FileKind): FileMount[] {
-  return (service[kind] ?? []).map(({ source, target, uid, gid, mode }) => {
+export function declaredFileMounts(scope: ServiceScope, kind: FileKind): FileMount[] {
+  const { stack, service } = scope;
+  return (service[kind] ?? []).map(({ source, target, uid, gid, mode }, index) => {
     // `docker stack deploy` sends the default target as a relative name.
     const isDefault = !target || (kind === 'secrets' && target === `/run/secrets/${source}`);
     const Name = isDefault ? source : target;
+    const Mode = mode ?? defaultMode(scope, { kind, index, source, target: Name });
     return {
       kind,
       name: stack.project[kind]?.[source]?.name ?? source,
-      file: { Name, UID: uid || '0', GID: gid || '0', Mode: mode ?? DEFAULT_MODE },
+      file: { Name, UID: uid || '0', GID: gid || '0', Mode },
     };
   });
 }

@@ -10,6 +10,7 @@ import { Mounts } from './mounts/mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
+import { warnOfHealthCycles } from './service/health-cycles.ts';
 import { convertService } from './service/service.ts';
 import { groupSidecars } from './service/sidecar-groups.ts';
 import { foldSidecars } from './service/sidecars.ts';
@@ -40,6 +41,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     serviceScope(stack, key, service),
   );
   checkNames(scopes);
+  warnOfHealthCycles(scopes);
   const shared = {
     mounts: new Mounts(stack),
     networks: new Networks(stack),

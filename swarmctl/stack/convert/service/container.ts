@@ -24,6 +24,9 @@ import { withContainerOptions } from './container-options.ts';
 
 type Security = Pick<ContainerSpec, 'Labels' | 'Privileges' | 'CapabilityAdd' | 'CapabilityDrop'>;
 
+/** A template that names the task's data, or escapes its braces. */
+const MEANT_FOR_SWARM = /\.(Service|Node|Task)\b|["`]\{\{/;
+
 /** Everything but mounts, secrets and configs. */
 export function convertContainer(
   scope: ServiceScope,
@@ -102,7 +105,13 @@ function environment(
 ): string[] {
   const entries = Object.entries(variables).map(([name, value]) => {
     if (value === null) return name;
-    if (isTaskTemplate(scope, value)) return `${name}=${value}`;
+    if (isTaskTemplate(scope, value)) {
+      if (value.includes('{{') && !MEANT_FOR_SWARM.test(value))
+        report
+          .at('environment', name)
+          .warn('expanded as a task template: write {{"{{"}} for a literal {{');
+      return `${name}=${value}`;
+    }
     report.at('environment', name).warn('passed literally: it is not a valid task template');
     return `${name}=${value.replaceAll('{{', '{{"{{"}}')}`;
   });

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { convert, convertWeb, memoryFiles, type Setup } from './fixture.ts';
+
+const SCRIPT = '#!/bin/sh\n';
+
+function withFile(keys: string, text: string, mode: number, setup?: Setup) {
+  const files = memoryFiles({ f: text });
+  const converted = convertWeb(keys, {
+    ...setup,
+    files: { ...files, stat: (path) => ({ ...files.stat(path)!, mode }) },
+    rest: 'configs: { f: { file: f } }\nsecrets: { f: { file: f } }',
+  });
+  return { ...converted, mode: converted.container.Configs?.[0]?.File?.Mode };
+}
+
+test('a config from an executable script is executable', () => {
+  assert.equal(withFile('configs: [f]', SCRIPT, 0o755).mode, 0o555);
+  assert.equal(withFile('configs: [f]', SCRIPT, 0o644).mode, 0o444);
+  assert.equal(withFile('configs: [f]', 'text', 0o755).mode, 0o444);
+  assert.equal(withFile('configs: [{ source: f, mode: 0o400 }]', SCRIPT, 0o755).mode, 0o400);
+  assert.match(`${withFile('secrets: [f]', SCRIPT, 0o755).warnings}`, /cannot be executed/);
+});
+
+test('a deployed script becomes executable only when its tasks are replaced anyway', () => {
+  const { web } = withFile('configs: [f]', SCRIPT, 0o644);
+  const deployed = new Map([['app_web', web]]);
+  const unchanged = withFile('configs: [f]', SCRIPT, 0o755, { deployed });
+  assert.deepEqual(unchanged.web, web);
+  const replaced = unchanged.deferred;
+  assert.equal(withFile('configs: [f]', SCRIPT, 0o755, { deployed, replaced }).mode, 0o555);
+});
+
+test('only a private key that loses its private mode gets a warning', () => {
+  assert.match(`${withFile('secrets: [f]', 'PRIVATE KEY', 0o600).warnings}`, /mode 0444/);
+  for (const { warnings } of [
+    withFile('secrets: [f]', 'password', 0o600),
+    withFile('secrets: [f]', 'PRIVATE KEY', 0o644),
+    withFile('secrets: [{ source: f, mode: 0o400 }]', 'PRIVATE KEY', 0o600),
+  ])
+    assert.deepEqual(warnings, []);
+});
+
+test("a template that is expanded gets a warning unless it is Swarm's", () => {
+  const warningsOf = (value: string) => `${convertWeb(`environment: { A: '${value}' }`).warnings}`;
+  assert.match(warningsOf('{{ "text" }}'), /expanded as a task template/);
+  for (const value of ['{{.Task.Slot}}', '{{"{{"}} .Name }}', '{"a":{"b":1}}'])
+    assert.equal(warningsOf(value), '');
+});
+
+test('health checks get a warning if they call each other', () => {
+  const calling = (host: string) => `image: a, healthcheck: { test: 'curl http://${host}/' }`;
+  const warningsOf = (last: string) =>
+    convert(`services:
+      a: { ${calling('b')}, container_name: first }
+      b: { ${calling('c')} }
+      c: { ${calling(last)} }
+      d: { ${calling('a')} }`).warnings.join();
+  assert.deepEqual(warningsOf('first').match(/(?<=services\.)\w/g), ['a', 'b', 'c']);
+  for (const last of ['c', 'localhost']) assert.equal(warningsOf(last), '');
+});
