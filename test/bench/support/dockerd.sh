@@ -4,7 +4,8 @@
 set -euo pipefail
 
 engine=$(dirname "$0")
-flags=(--config-file /dev/null)
+# The unpacked docker-init is a dangling link to tini-static.
+flags=(--config-file /dev/null --init-path /usr/bin/tini-static)
 while [ $# -gt 0 ]; do
   case $1 in
     --state-dir) flags+=(--data-root "$2") ;;

@@ -53,7 +53,7 @@ function choices(name: string, key: string, port: number): Record<string, readon
       ['shared:/shared', '/anonymous'],
       ['./conf:/etc/app:ro', `/srv/${name}-${key}:/host`],
     ],
-    tmpfs: [['/scratch:size=4m'], ['/tmp', '/run']],
+    tmpfs: [['/scratch:size=4m'], ['/tmp', '/scratch']],
     secrets: ['public', 'private'].map((source) => [{ source, target: `/run/secrets/${source}` }]),
     configs: [[{ source: 'script', target: '/etc/script.sh' }]],
   };

@@ -84,9 +84,12 @@ report_network() {
   fact hostname "$(hostname) $(cat /etc/hostname /proc/sys/kernel/domainname)"
   fact 'hostname -f' "$(hostname -f)"
   fact 'hostname -i' "$(hostname -i)"
-  fact 'hosts file' "$(sed 's/$/;/' /etc/hosts)"
+  # By name, since Compose writes `extra_hosts` in random order.
+  awk '{ for (i = 2; i <= NF; i++) all[$i] = all[$i] " " $1 } END { for (name in all) print name all[name] }' /etc/hosts |
+    while read -r name addresses; do fact "hosts $name" "$addresses"; done
   fact resolver "$(grep '^[a-z]' /etc/resolv.conf)"
-  fact interfaces "$(ip -o addr | awk '$2 != "lo" && $4 !~ /^fe80/ { sub("/.*", "", $4); print $2, $4 }' | sort)"
+  fact interfaces "$(ip -o -4 addr | awk '$2 != "lo" { sub("/.*", "", $4); print $2, $4 }' | sort)"
+  fact 'has IPv6' "$(can grep -q '^[23]\|^fd' /proc/net/if_inet6)"
   fact loopback "$(ip -o addr show lo | awk '{ print $4 }')"
   fact MTU "$(cat /sys/class/net/eth0/mtu)"
   fact 'default route' "$(ip route | awk '$1 == "default" { print $3 }')"

@@ -47,15 +47,22 @@ const SITE: Project = {
   },
 };
 
+/** It also passes once the probe has given up, so that the deploy ends. */
+const calling = (peer: string) => ({
+  ...HEALTHCHECK,
+  timeout: '3s',
+  test: `test -e /dev/shm/healthy || wget -qO- http://${peer}:8000/`,
+});
+
 /** Services that need each other before they are healthy. */
 const PEERS: Project = {
   name: 'peers',
   services: {
-    left: { restart, healthcheck: HEALTHCHECK, environment: { PROBE_AWAITS: 'right' } },
-    right: { restart, healthcheck: HEALTHCHECK, environment: { PROBE_AWAITS: 'left' } },
+    left: { restart, healthcheck: calling('right'), environment: { PROBE_AWAITS: 'right' } },
+    right: { restart, healthcheck: calling('left'), environment: { PROBE_AWAITS: 'left' } },
     slow: { restart, healthcheck: HEALTHCHECK, environment: { PROBE_AWAITS: 'eager' } },
     eager: { restart, depends_on: { slow: { condition: 'service_started' } } },
-    pool: { restart, scale: 2, environment: { UPSTREAM: 'http://peers-left-1:8000' } },
+    pool: { restart, scale: 2 },
   },
 };
 
@@ -65,6 +72,8 @@ const MOUNTS: Project = {
     user: {
       image: 'probe-app',
       restart,
+      // Compose 2.40 fails to write an inline config for a user that is given by name.
+      user: '1000:1000',
       volumes: ['./conf:/etc/app:ro', './uploads:/uploads', './missing:/missing', 'empty:/empty'],
       tmpfs: ['/scratch', '/home'],
       secrets: [
