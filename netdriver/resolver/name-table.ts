@@ -119,7 +119,7 @@ function rankOf({ retiring, unready }: NamedEndpoint): (typeof RANKS)[number] {
   return unready ? 'unready' : 'ready';
 }
 
-function serviceNames({ service }: NamedEndpoint): string[] {
+export function serviceNames({ service }: NamedEndpoint): string[] {
   return service ? [service.name, ...service.aliases].map((name) => name.toLowerCase()) : [];
 }
 

@@ -11,6 +11,7 @@ import {
   buildNameTable,
   type NamedEndpoint,
   type NameTable,
+  serviceNames,
 } from './name-table.ts';
 import { namedEndpoints } from './named-endpoints.ts';
 import type { EndpointGroup } from './network-names.ts';
@@ -138,7 +139,9 @@ export class OverlayNames {
     for (const group of this.#dirty.take(CHUNK_SIZE)) {
       const endpoints = this.#endpoints(group, []);
       const { addresses, pointers } = buildNameTable(this.#network, endpoints);
-      const keys = [...addresses.keys(), ...pointers.keys()];
+      // Dependents resolve a service whose tasks are all unready.
+      const early = endpoints.filter(({ unready }) => unready).flatMap(serviceNames);
+      const keys = [...addresses.keys(), ...pointers.keys(), ...early];
       this.#groups.set(group, new Map(keys.map((key) => [key, group])));
     }
   }
