@@ -10,6 +10,7 @@ import { Mounts } from './mounts/mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
 import { definedServices, type ServiceScope, type StackScope, serviceScope } from './scope.ts';
+import { warnOfAddressSettings } from './service/address-settings.ts';
 import { warnOfHealthCycles } from './service/health-cycles.ts';
 import { convertService } from './service/service.ts';
 import { groupSidecars } from './service/sidecar-groups.ts';
@@ -42,6 +43,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
   );
   checkNames(scopes);
   warnOfHealthCycles(scopes);
+  scopes.forEach(warnOfAddressSettings);
   const shared = {
     mounts: new Mounts(stack),
     networks: new Networks(stack),

@@ -59,3 +59,20 @@ test('health checks get a warning if they call each other', () => {
   assert.deepEqual(warningsOf('first').match(/(?<=services\.)\w/g), ['a', 'b', 'c']);
   for (const last of ['c', 'localhost']) assert.equal(warningsOf(last), '');
 });
+
+test("variables get a warning if they rely on Compose's addresses", () => {
+  const warningsOf = (variable: string, keys = '') =>
+    `${convertWeb(`environment: ['${variable}'], ${keys}`, { rest: '  proxy: { image: a }' }).warnings}`;
+  assert.match(warningsOf('KAFKA_LISTENERS=PLAINTEXT://web:9092'), /cannot bind/);
+  assert.equal(warningsOf('KAFKA_LISTENERS=PLAINTEXT://web:9092', 'hostname: web'), '');
+  assert.match(warningsOf('TRUSTED_PROXIES=proxy'), /from a load balancer/);
+  assert.match(warningsOf('TRUSTED_PROXIES=172.16.0.0/12'), /not in Docker's range/);
+  for (const variable of [
+    'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://web:9092',
+    'LDAP_BIND_USER=web',
+    'LISTEN=0.0.0.0',
+    'TRUSTED_DOMAINS=web',
+    'TRUSTED_PROXIES=172.16.0.0/12 10.0.0.0/8',
+  ])
+    assert.equal(warningsOf(variable), '', variable);
+});
