@@ -69,6 +69,9 @@ function factsOf(
     ['exits by itself', `${select(record, key, 'exit').length}`],
     ...select(record, key, 'signal').map((event): Fact => ['signal', event.key]),
     ...select(record, key, 'fact').map((event): Fact => [event.key, event.value]),
+    ...select(record, key, 'start').map(
+      ({ value }): Fact => ['is in 10/8', yesOrNo(/(^| )10\./.test(value))],
+    ),
     ...orderFacts(record, key, service),
     ...survivalFacts(record, steps.slice(0, index), key),
   ];
@@ -88,7 +91,7 @@ function* orderFacts(record: StepRecord, key: string, service: Service): Iterabl
   for (const [other, { condition }] of Object.entries(service.depends_on ?? {})) {
     const awaited = AWAITED_EVENTS[condition];
     // Docker restarts all containers at once, so which of two starts first is random.
-    if (awaited !== 'start' || (step !== 'crash' && step !== 'reboot'))
+    if (awaited !== 'start' || !['crash', 'restart', 'reboot'].includes(step))
       yield* precedes(
         `starts after ${awaited} of ${other}`,
         select(record, other, awaited),

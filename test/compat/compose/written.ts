@@ -24,7 +24,7 @@ const SITE: Project = {
       restart,
       container_name: 'site_server',
       healthcheck: HEALTHCHECK,
-      environment: { PROBE_AWAITS: 'app' },
+      environment: { PROBE_AWAITS: 'app', LISTEN: 'app:8000', TRUSTED_PROXIES: 'proxy' },
       depends_on: {
         db: { condition: 'service_healthy' },
         migrate: { condition: 'service_completed_successfully' },
@@ -34,6 +34,7 @@ const SITE: Project = {
     proxy: {
       restart: 'always',
       hostname: 'edge',
+      environment: { REAL_IP_FROM: '172.16.0.0/12' },
       ports: ['8080:8000'],
       stop_signal: 'SIGQUIT',
       networks: { front: {} },
