@@ -292,7 +292,10 @@ export class ContainerController implements Controller {
   #followNotices(ended: AbortSignal, report: Report): void {
     const unsubscribe = this.#components.engine.onEvent(({ action, id }) => {
       if (!NOTICE_EVENTS.includes(action)) return;
-      if (this.#inStopOrder().some((one) => one.find()?.id === id)) report();
+      if (!this.#inStopOrder().some((one) => one.find()?.id === id)) return;
+      // The load balancers must avoid a paused task by the time that it is reported.
+      if (this.#ports.status) this.#ports.sample();
+      report();
     });
     onAbort(ended, unsubscribe);
     // The previous daemon may have left a notice that no longer holds.
