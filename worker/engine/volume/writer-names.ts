@@ -24,5 +24,7 @@ export function storeWriterNames(root: string, names: readonly WriterName[]): vo
 /** A backup of 0.4.0 or a foreign archive has no names, and gets those of the files that it replaces. */
 export function inheritWriterNames(root: string, replaced: string): void {
   const names = readWriterNames(replaced);
-  if (names.length > 0 && readWriterNames(root).length === 0) storeWriterNames(root, names);
+  if (names.length === 0 || readWriterNames(root).length > 0) return;
+  // The root's other xattrs may leave no space, which must not block a recovery.
+  ignoringErrors(['ENOSPC', 'E2BIG'], () => storeWriterNames(root, names));
 }
