@@ -140,7 +140,8 @@ describe('the site check', { skip: noLab, concurrency: 3 }, () => {
     const stack = new SiteStack(t, lab, 'pruned');
     passed(await stack.deploy(FIRST_SITE));
     const pruned = { ...FIRST_SITE, isAppRemoved: true };
-    failed(stack, await stack.deploy(pruned, '--rollback-on-failure'));
+    const { code, output } = await stack.deploy(pruned, '--rollback-on-failure');
+    assert.equal(code, 1, output);
     await stack.assertServes(FIRST_SITE);
   });
 
