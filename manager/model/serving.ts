@@ -100,7 +100,7 @@ export function faultText({ kind, task }: Fault): string {
     case 'port-closed':
       return `no longer listening on ${lost.join(', ')}`;
     case 'task-paused':
-      return task.status?.sidecar ? `its sidecar ${task.status.sidecar} is paused` : 'paused';
+      return task.status?.sidecar ? `paused in its sidecar ${task.status.sidecar}` : 'paused';
     case 'overlay-unreachable':
       return 'not reachable from every node: overlay traffic is dropped';
     case 'conntrack-full':

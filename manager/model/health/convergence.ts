@@ -173,9 +173,9 @@ function serviceHealth(
   const current = tasks.filter((task) => isCurrent(task) && !surplus.has(task.slot));
   const all = slotsOf(tx, service, current);
   const { desired, slots } = narrow({ ...all, desired: all.desired - surplus.size }, options.slots);
-  const running = slots.flatMap(
-    (slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [],
-  );
+  const running = slots
+    .flatMap((slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [])
+    .filter((task) => reasonOf(task) !== TaskReason.RESTARTING);
   const completed = slots.filter(isCompletedSlot);
   const hasCompleted = running.length === 0;
   const periodMs = options.stableMs ?? stablePeriodMs(service, current);

@@ -4,7 +4,7 @@ import type { OutcomeQuery } from '../../../../common/api/health/outcome.ts';
 import { outcomeOf } from '../../../../manager/health/outcome/outcome.ts';
 import type { ReadTx } from '../../../../manager/store/types.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../../../proto/gen/swarm/specs.ts';
-import { NodeState, TaskState } from '../../../../proto/gen/swarm/types.ts';
+import { NodeState, TaskReason, TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { serviceRow } from '../../../../swarmd/dashboard/state/rows.ts';
 import { World, webWorld } from './findings/world.ts';
 
@@ -38,6 +38,12 @@ test('a change is over once the tasks have kept running since it', async () => {
   await world.clock.advance(5_000);
   assert.equal(await brief(world), 'succeeded running 1/1');
   assert.equal(await brief(world, { since: 'now' }), 'pending verifying 1/1');
+});
+
+test('a task is not up while a user restarts its container', async () => {
+  const world = await webWorld();
+  await world.task('web', { status: { state: TaskState.RUNNING, reason: TaskReason.RESTARTING } });
+  assert.match(await brief(world, { stableMs: 0 }), /^pending converging 0\/1/);
 });
 
 test('only a release waits for tasks of the current spec', async () => {
