@@ -48,6 +48,12 @@ const NETWORK: readonly Accepted[] = [
     warning: (one) => sets(one, 'LISTEN') && /cannot bind/,
   },
   {
+    row: "A container's reverse name",
+    reason: 'two tasks of a slot overlap in an update, and each needs a name of its own',
+    matches: (one) =>
+      is(one, /^reverse /, /./, new RegExp(`^${one.project.name}_${subject(one)}\\.1\\.<task>\\.`)),
+  },
+  {
     row: 'Source address',
     reason: 'replies must return through the load balancer',
     matches: (one) => is(one, /^source /, /^</, one.compose.replace(`<${one.key}@`, '<node@')),
@@ -63,10 +69,13 @@ const NETWORK: readonly Accepted[] = [
     row: 'A service that is not healthy yet',
     reason: 'an update loses no request only if traffic waits for the health check',
     matches: (one) =>
-      is(one, /^call before healthy /, subject(one), '') &&
+      (is(one, /^call before healthy /, subject(one), '') ||
+        (one.step === 'restart' &&
+          one.service.depends_on?.[subject(one)]?.condition === 'service_started' &&
+          is(one, /^call while stopping /, subject(one), ''))) &&
       subject(one) !== one.key &&
       Boolean(one.project.services[subject(one)]?.['healthcheck']),
-    warning: () => /health checks that call each other/,
+    warning: (one) => one.step === 'up' && /health checks that call each other/,
   },
   {
     row: 'Interfaces',
@@ -90,6 +99,12 @@ const NETWORK: readonly Accepted[] = [
     row: '`/etc/hosts`',
     reason: 'it is the same address, in canonical form',
     matches: (one) => is(one, /^hosts ip6-/, `${one.stack}0`, /::$/),
+  },
+  {
+    row: 'A host with only loopback name servers',
+    reason: 'queries go to no third party that the operator did not choose',
+    matches: (one) =>
+      one.service.network_mode === 'none' && is(one, 'resolver', /^(nameserver 8\.8\.\S+ ?)+$/, ''),
   },
 ];
 
@@ -163,6 +178,13 @@ const SETTINGS: readonly Accepted[] = [
     warning: (one) => is(one, /^mode /, '600', '444') && /private key gets the mode 0444/,
   },
   {
+    row: 'Those from `content` or `environment`',
+    reason: "they are mounted like all others, which keeps secrets off the node's disk",
+    matches: (one) =>
+      ['inline', 'variable'].includes(referenceOf(one)?.source ?? '') &&
+      is(one, /^writable /, 'yes', 'no'),
+  },
+  {
     row: 'Relative bind mounts',
     reason: "nodes get copies, since they cannot see the client's directory",
     matches: (one) =>
@@ -177,6 +199,7 @@ const SETTINGS: readonly Accepted[] = [
   {
     row: '`tmpfs`',
     reason: 'a restarted container has the mount point, whose mode runc gives to the tmpfs',
+    dependsOnHost: true,
     matches: (one) => RESTARTS.includes(one.step) && is(one, 'keeps /scratch', ABSENT, 'no'),
   },
   {
@@ -189,6 +212,7 @@ const SETTINGS: readonly Accepted[] = [
   {
     row: '`mem_reservation`',
     reason: 'the scheduler keeps that memory free instead',
+    dependsOnHost: true,
     matches: (one) =>
       Boolean(one.service['mem_reservation']) && /^cgroup memory\.(low|soft_limit)/.test(one.fact),
   },

@@ -51,7 +51,7 @@ for (const entry of ACCEPTED) {
   const texts = explained.filter((one) => one.entry === entry).map(({ text }) => text);
   if (values.all) console.log([`${entry.row}: ${entry.reason}`, ...texts].join('\n  '));
   // The written projects show every accepted difference.
-  if (texts.length === 0 && !values.only)
+  if (texts.length === 0 && !values.only && !entry.dependsOnHost)
     problems.push(`stale entry: ${entry.row}: ${entry.reason}`);
 }
 for (const problem of problems) console.log(problem);

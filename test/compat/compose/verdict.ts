@@ -6,6 +6,8 @@ export interface Accepted {
   /** The first cell of its row in the manual's table. */
   readonly row: string;
   readonly reason: string;
+  /** Some kernels or versions of runc do not show it, so it is never stale. */
+  readonly dependsOnHost?: true;
   matches(difference: Difference): boolean;
   /** The warning that the plan must have for the service, if this difference can hurt it. */
   warning?(difference: Difference): RegExp | false;

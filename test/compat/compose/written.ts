@@ -73,19 +73,13 @@ const MOUNTS: Project = {
     user: {
       image: 'probe-app',
       restart,
-      // Compose 2.40 fails to write an inline config for a user that is given by name.
-      user: '1000:1000',
       volumes: ['./conf:/etc/app:ro', './uploads:/uploads', './missing:/missing', 'empty:/empty'],
       tmpfs: ['/scratch', '/home'],
       secrets: [
         { source: 'public', target: '/run/secrets/public' },
         { source: 'private', target: '/run/secrets/private' },
-        { source: 'variable', target: '/run/secrets/variable', uid: '1000', mode: 0o400 },
       ],
-      configs: [
-        { source: 'script', target: '/script.sh' },
-        { source: 'inline', target: '/etc/inline.conf' },
-      ],
+      configs: [{ source: 'script', target: '/script.sh' }],
     },
     root: {
       restart,
@@ -96,7 +90,12 @@ const MOUNTS: Project = {
         '/srv/created:/host',
       ],
       tmpfs: ['/scratch:size=8m,mode=770,uid=1000,exec', APP_DIRECTORY],
-      secrets: [{ source: 'public', target: '/etc/token', uid: '70', mode: 0o400 }],
+      secrets: [
+        { source: 'public', target: '/etc/token', uid: '70', mode: 0o400 },
+        // Compose 2.40 on Docker 26.1 fails to write this and `inline` for the user `app`.
+        { source: 'variable', target: '/run/secrets/variable', uid: '1000', mode: 0o400 },
+      ],
+      configs: [{ source: 'inline', target: '/etc/inline.conf' }],
     },
   },
 };
@@ -105,6 +104,7 @@ const PROCESSES: Project = {
   name: 'processes',
   services: {
     plain: {
+      hostname: 'plain.example.test',
       command: [],
       environment: {
         EMPTY: '',
