@@ -1,5 +1,5 @@
 // @covers worker/engine/network netdriver/sandbox
-// @needs image:nextjs image:nginx-server
+// @needs image:nextjs image:nginx-server ipv4
 
 import assert from 'node:assert/strict';
 import { image, lines } from '../lab.ts';
@@ -23,6 +23,7 @@ http {
 /**
  * The server binds only the first address of its host name. A route, a published port, a peer and
  * its own health check must all reach it there. Its page calls that peer in turn.
+ * That address is IPv4, so the published port refuses IPv6 clients.
  */
 const NEXTJS: Program = {
   images: ['nextjs', 'nginx-server'],
