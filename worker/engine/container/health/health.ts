@@ -1,8 +1,10 @@
+import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { type Clock, sleep } from '../../../../common/async/clock.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import { formatDuration } from '../../../../common/formats/duration.ts';
 import type { Logger } from '../../../../common/log/logger.ts';
+import { isLoopback } from '../../../../common/net/loopback.ts';
 import type { NetDriverApi } from '../../../../netdriver/index.ts';
 import { TaskReason } from '../../../../proto/gen/swarm/types.ts';
 import type { EventBus } from '../../events.ts';
@@ -12,7 +14,13 @@ import type { ContainerEntry } from '../../state/container.ts';
 import type { ContainerTable } from '../../state/table.ts';
 import type { HealthResult } from '../../types.ts';
 import { type ExpectedServer, expectedServer } from './expected-server.ts';
-import { evaluateProbe, type HealthPlan, healthPlan, probeDelay } from './rules.ts';
+import {
+  earlyProbeDelay,
+  evaluateProbe,
+  type HealthPlan,
+  healthPlan,
+  probeDelay,
+} from './rules.ts';
 
 const OUTPUT_BYTES_MAX = 4096;
 const RESULTS_KEPT = 5;
@@ -151,24 +159,43 @@ export class HealthChecks {
     return this.#parts.clock.monotonic() - frozenTime.totalMs(this.#parts.clock);
   }
 
-  #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): void {
+  /** `dueAt` is the monotonic time of the next regular probe, if early ones have come before it. */
+  #schedule(entry: ContainerEntry, plan: Schedule, signal: AbortSignal, dueAt?: number): void {
     const { clock } = this.#parts;
     const { health } = entry.record.state;
-    const delay = probeDelay(plan, { health, runningForMs: this.#runTime(entry) - plan.startedAt });
-    const timer = clock.setTimer(delay, () => {
+    const now = clock.monotonic();
+    const runningForMs = this.#runTime(entry) - plan.startedAt;
+    const regularMs =
+      dueAt === undefined ? probeDelay(plan, { health, runningForMs }) : Math.max(0, dueAt - now);
+    const earlyMs = getsEarlyProbes(entry) ? earlyProbeDelay(runningForMs) : Infinity;
+    const isEarly = earlyMs < regularMs;
+    const timer = clock.setTimer(Math.min(earlyMs, regularMs), () => {
       forget();
-      this.#probe(entry, plan, signal)
+      this.#probe(entry, plan, signal, isEarly)
         .catch((error: unknown) => {
           this.#parts.logger.debug({ err: error, id: entry.id }, 'failed to run health check');
         })
         .finally(() => {
-          if (!signal.aborted) this.#schedule(entry, plan, signal);
+          if (!signal.aborted)
+            this.#schedule(entry, plan, signal, isEarly ? now + regularMs : undefined);
         });
     });
     const forget = onAbort(signal, () => timer.cancel());
   }
 
-  async #probe(entry: ContainerEntry, plan: Schedule, signal: AbortSignal): Promise<void> {
+  /** A database's temporary server passes its check during the initialisation, but accepts no peers. */
+  #acceptsPeers({ id }: ContainerEntry): boolean {
+    const sockets = this.#parts.netdriver.listeners(id) ?? [];
+    return sockets.some(({ protocol, address }) => protocol === 'tcp' && !isLoopback(address));
+  }
+
+  async #probe(
+    entry: ContainerEntry,
+    plan: Schedule,
+    signal: AbortSignal,
+    isEarly: boolean,
+  ): Promise<void> {
+    if (isEarly && !this.#acceptsPeers(entry)) return;
     const { clock, execs } = this.#parts;
     const start = clock.now();
     const sinceStartMs = this.#runTime(entry) - plan.startedAt;
@@ -190,6 +217,7 @@ export class HealthChecks {
       result = { start, end: clock.now(), exitCode: -1, output: String(error) };
     }
     this.#noteUnknown(entry, undefined);
+    if (isEarly && result.exitCode !== 0) return;
     const frozenMs = entry.frozenTime.totalMs(clock) - began.frozenMs;
     if (result.exitCode !== 0 && frozenMs > (clock.monotonic() - began.at) * FROZEN_SHARE) return;
     // Discard the result if the container stopped during the probe.
@@ -239,6 +267,15 @@ export class HealthChecks {
     const sandbox = netdriver.sandbox(entry.id);
     if (sandbox && entry.active) await table.note(entry, { sandbox });
   }
+}
+
+/** Compose files have long intervals, since under Compose no connection waits for the first probe. */
+function getsEarlyProbes({ record: { config, state, taskEndpoints } }: ContainerEntry): boolean {
+  return (
+    state.health === 'starting' &&
+    config.Labels?.[STACK_LABEL] !== undefined &&
+    taskEndpoints.some(({ service }) => service !== undefined)
+  );
 }
 
 /** Whether the container is a service task behind a load balancer. */

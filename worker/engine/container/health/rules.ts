@@ -15,6 +15,8 @@ const DEFAULT_INTERVAL_MS = 30_000;
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_START_INTERVAL_MS = 5_000;
 const DEFAULT_RETRIES = 3;
+const EARLY_INTERVAL_MIN_MS = 1_000;
+const EARLY_BACKOFF_RATIO = 1 / 4;
 
 /** Undefined when there is nothing to probe. */
 export function healthPlan(config: ContainerConfig): HealthPlan | undefined {
@@ -39,6 +41,11 @@ export function probeDelay(
 ): number {
   const starting = now.health === 'starting' && now.runningForMs < plan.startPeriodMs;
   return starting ? plan.startIntervalMs : plan.intervalMs;
+}
+
+/** The delay before an early probe, which counts only if it passes. */
+export function earlyProbeDelay(runningForMs: number): number {
+  return Math.max(EARLY_INTERVAL_MIN_MS, Math.round(EARLY_BACKOFF_RATIO * runningForMs));
 }
 
 /** The health state after a probe. Failures in the start period do not count. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { describe, test } from 'node:test';
+import { STACK_LABEL } from '../../../../../common/api/stacks/stack.ts';
 import { formatDuration } from '../../../../../common/formats/duration.ts';
 import { silentLogger } from '../../../../../common/log/logger.ts';
 import {
@@ -83,6 +84,52 @@ for (const stepMs of [3_600_000, -3_600_000]) {
     clock.step(stepMs);
     assert.equal(await clock.until(() => record.state.health === 'unhealthy', 60_000), 10_000);
     checks.stopAll();
+  });
+}
+
+for (const [title, { isInStack = true, address = '0.0.0.0', passesAtMs = 3_000 }, expected] of [
+  ["a stack's task is healthy soon after it listens and passes", {}, 'healthy 3000'],
+  [
+    "a database's temporary server on loopback gets no early probe",
+    { address: '127.0.0.1' },
+    'healthy 30000',
+  ],
+  ['early probes use no retries', { passesAtMs: Infinity }, 'unhealthy 90000'],
+  ['a plain service gets no early probe', { isInStack: false }, 'healthy 30000'],
+] as const) {
+  test(title, async () => {
+    const clock = new VirtualClock();
+    const startedAt = clock.now();
+    const record = {
+      config: {
+        Healthcheck: { Test: ['CMD', 'check'] },
+        Labels: isInStack ? { [STACK_LABEL]: 'app' } : {},
+      },
+      state: { startedAt, health: 'starting' },
+      failingStreak: 0,
+      healthLog: [],
+      taskId: 't',
+      taskEndpoints: [{ service: {} }],
+      holdsTraffic: true,
+    };
+    const checks = new HealthChecks({
+      clock,
+      logger: silentLogger,
+      table: { note: async (_: unknown, change: object) => Object.assign(record, change) },
+      events: { container: () => undefined },
+      execs: {
+        probe: async () => ({ exitCode: Number(clock.now() - startedAt < passesAtMs), output: '' }),
+      },
+      netdriver: { listeners: () => [{ protocol: 'tcp', address, port: 5432 }] },
+    } as unknown as HealthChecksComponents);
+    checks.start({
+      active: true,
+      record,
+      frozenTime: new FrozenTime(),
+    } as unknown as ContainerEntry);
+    const tookMs = await clock.until(() => record.state.health !== 'starting', 120_000);
+    checks.stopAll();
+    assert.equal(`${record.state.health} ${tookMs}`, expected);
   });
 }
 
