@@ -41,7 +41,6 @@ export interface Dependency {
 export interface DependencyEdge {
   readonly from: string;
   readonly to: string;
-  readonly condition: Condition;
 }
 
 export interface DependencyWait {
@@ -70,9 +69,9 @@ export function dependencyEdges(tx: ReadTx, stack: string): DependencyEdge[] {
   const declared = [...declaredNow(tx, stack)];
   const names = new Map(declared.map(([name, { key }]) => [key, name]));
   return declared.flatMap(([from, { dependsOn }]) =>
-    dependsOn.flatMap(({ key, condition }) => {
+    dependsOn.flatMap(({ key }) => {
       const to = names.get(key);
-      return to ? { from, to, condition } : [];
+      return to ? { from, to } : [];
     }),
   );
 }

@@ -3,10 +3,7 @@ import { isShortName } from '../../common/workloads/service-names.ts';
 import type { ServiceNames, StackNames } from '../../proto/gen/swarm/dns.ts';
 import type { Service } from '../../proto/gen/swarm/objects.ts';
 import type { NetworkAttachmentConfig, ServiceSpec } from '../../proto/gen/swarm/specs.ts';
-import {
-  StackDependency_Condition as Condition,
-  Stack_State as State,
-} from '../../proto/gen/swarm/stacks.ts';
+import { Stack_State as State } from '../../proto/gen/swarm/stacks.ts';
 import { dependencyEdges } from '../model/dependencies.ts';
 import { deployerNamesOn, hostnameOf } from '../model/networks/dns-names.ts';
 import { findNetwork } from '../model/networks/networks.ts';
@@ -29,12 +26,9 @@ export function declaredNames(tx: ReadTx, stack: string): StackNames {
         (ownNetworks.get(alias) ?? []).every((id) => id === attachment.target),
     );
   };
-  const started = groupBy(
-    dependencyEdges(tx, stack).filter(({ condition }) => condition === Condition.STARTED),
-    ({ from }) => from,
-  );
+  const edges = groupBy(dependencyEdges(tx, stack), ({ from }) => from);
   const withDependencies = (names: ServiceNames): ServiceNames => {
-    const services = started.get(names.name)?.map(({ to }) => to);
+    const services = edges.get(names.name)?.map(({ to }) => to);
     return services ? { ...names, startsAfter: { services } } : names;
   };
   const all = [

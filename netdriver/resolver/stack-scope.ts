@@ -69,7 +69,7 @@ export class StackScope implements Selection {
       : undefined;
   }
 
-  /** The VIPs of the services after whose mere start `service` starts. */
+  /** The VIPs of the services that `service` depends on. */
   dependenciesOf(service: string): Selection | undefined {
     return this.#dependencies.get(service);
   }

@@ -57,7 +57,7 @@ test('an unready service has a name only for those that start after it', async (
   const bench = await StackBench.start(t);
   await bench.deploy([
     service('api'),
-    service('proxy', { needs: { api: 'started' } }),
+    service('proxy', { needs: { api: 'healthy' } }),
     service('other'),
   ]);
   const ask = (asker: string, name: string) =>
