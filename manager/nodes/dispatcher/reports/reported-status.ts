@@ -50,8 +50,9 @@ export function reportedStatus(
   if (!isShort && sizeOf({ container, portStatus, sidecar }) > BYTES_MAX) {
     throw unusable(taskId, `it exceeds ${BYTES_MAX} bytes`);
   }
-  // Only managers name a subject.
-  const { subject: _, ...reported } = status;
+  // A subject is quoted in advice, so a node may name only a container.
+  const { subject = '', ...rest } = status;
+  const reported = /^[0-9a-f]{12}$/.test(subject) ? status : rest;
   const short = { ...reported, message: cut(status.message), err: cut(status.err) };
   return { ...short, err: publicTaskError({ ...task, status: short }) };
 }

@@ -203,6 +203,7 @@ test('a one-off job and a service never run the same command on the same data', 
   assert.match((await start('third', ['postgres'], true))?.err ?? '', /beside between/);
   const waiting = await start('next', ['postgres'], false);
   assert.match(waiting?.message ?? '', /waiting for container .*between.*is a one-off job/);
+  assert.equal(waiting?.subject, world.engine.ofTask('between')?.id.slice(0, 12));
   assert.equal(statusOf('next'), 'created');
   world.engine.exit('between', 0);
   await world.run(1_000);
