@@ -18,6 +18,7 @@ import { servingOf } from './serving.ts';
 import { isGlobal, isJob, replicasOf } from './specs/modes.ts';
 import { nameOf } from './specs/specs.ts';
 import { declaredServices } from './specs/stack-content.ts';
+import { awaitsProcess } from './tasks/awaits-process.ts';
 import { isOwnFailure, reasonOf } from './tasks/reason.ts';
 import { mayRestart } from './tasks/restart-policy.ts';
 import {
@@ -101,7 +102,8 @@ export function dependencyWait(
     .filter((task) => !isJob(service) || iterationOf(task) === latestIteration(service))
     .sort(byAge);
   const wanted = all.filter(isRunnable);
-  const isMet = (task: Task) => meets(task, condition) && !mayBeLost(tx, task, replaced, now);
+  const isMet = (task: Task) =>
+    meets(task, condition) && !awaitsProcess(tx, task) && !mayBeLost(tx, task, replaced, now);
   // Any replica serves, but a job must complete in every slot.
   if (condition !== Condition.COMPLETED && wanted.some(isMet)) return undefined;
   const slots = groupBy(all, (task) => slotKey(service, task));

@@ -27,6 +27,7 @@ import { hasOutdatedRun, jobOutcome, latestIteration } from '../services/jobs.ts
 import { slotKey } from '../services/slots.ts';
 import { faultText, servingOf } from '../serving.ts';
 import { isJob, replicasOf } from '../specs/modes.ts';
+import { awaitsProcess } from '../tasks/awaits-process.ts';
 import { reasonOf } from '../tasks/reason.ts';
 import { isExhausted } from '../tasks/restart-policy.ts';
 import {
@@ -138,7 +139,7 @@ function canaryHealth(
 function jobHealth(tx: ReadTx, job: Service, all: readonly Task[], options: HealthOptions): Health {
   const { state, completed, wanted, error, failedTask } = jobOutcome(tx, job);
   const tasks = all.filter((task) => iterationOf(task) === latestIteration(job));
-  const counts = { upToDate: completed, desired: wanted, hasStarted: tasks.some(hasStarted) };
+  const counts = { upToDate: completed, desired: wanted, hasStarted: hasProcessStarted(tx, tasks) };
   if (state === 'succeeded')
     return { ...counts, state: 'ready', message: 'completed', hasCompleted: true };
   if (state === 'failed') {
@@ -187,7 +188,7 @@ function serviceHealth(
   const counts = {
     upToDate: running.length + completed.length,
     desired,
-    hasStarted: current.some(hasStarted),
+    hasStarted: hasProcessStarted(tx, current),
     ...(changesAt !== undefined && { stableAt: changesAt }),
   };
   const isRollback = rolloutOf(service)?.kind === RolloutKind.ROLLBACK;
@@ -361,6 +362,12 @@ function waitingFor(
     return { state: 'updating', message: `restarting: ${exitOf(exited)}` };
   }
   return { state: 'updating', message: TaskState[stateOf(task)]?.toLowerCase() };
+}
+
+function hasProcessStarted(tx: ReadTx, tasks: readonly Task[]): boolean {
+  // A process that needs its dependent may exit each time before its PID is reported.
+  const hasCrashed = tasks.slice(-2).some((task) => stateOf(task) === TaskState.FAILED);
+  return tasks.some((task) => hasStarted(task) && (hasCrashed || !awaitsProcess(tx, task)));
 }
 
 function hasStarted(task: Task): boolean {

@@ -234,6 +234,8 @@ export class ContainerController implements Controller {
         { signal: ended, report },
         () => this.#main.start(ended, report),
       );
+      // Its dependents wait for the PID.
+      if (this.#task.serviceAnnotations?.labels[STACK_LABEL]) report();
       this.#ports.follow(ended);
       this.#anyPort.begin(ended);
       await this.#sidecars.start(ended, report, () => this.#restart.resolve());

@@ -240,6 +240,7 @@ export class TaskManager {
     const known = container && this.#components.controller.status();
     const { listening, anyPort, partialPort, sidecars, hasPeers, pid } = known?.container ?? {};
     const isSame =
+      (!pid || pid === container?.pid) &&
       listening === container?.listening &&
       anyPort === container?.anyPort &&
       partialPort === container?.partialPort &&

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { deferred } from '../../../../common/async/deferred.ts';
 import { CRON_LABELS } from '../../../../common/formats/cron/labels.ts';
-import { withContainer } from '../../../../manager/model/specs/specs.ts';
+import { containerOf, withContainer } from '../../../../manager/model/specs/specs.ts';
 import { STABLE_MS } from '../../../../manager/model/thresholds.ts';
 import { Node } from '../../../../proto/gen/swarm/objects.ts';
 import {
+  HealthConfig,
   NetworkSpec,
   RestartPolicy_RestartCondition,
   SecretSpec,
@@ -298,4 +300,22 @@ test('a network that was created as attachable stays so, with a warning', async 
   const networks = [{ annotations: { name: 'app_default' }, attachable: true }];
   await bench.deploy([service('web')], { model: { networks } });
   assert.match((await bench.submit([service('web')])).warnings.join(), /stays attachable/);
+});
+
+test("a dependent starts after its dependency's process, but before that is healthy", async (t) => {
+  const bench = await StackBench.start(t, 1);
+  const [node = assert.fail()] = bench.plane.nodes;
+  const db = service('db');
+  Object.assign(containerOf(db.spec) ?? {}, {
+    healthcheck: HealthConfig.fromPartial({ test: ['CMD', 'false'] }),
+  });
+  const started = deferred<void>();
+  node.engine.slowStart = started.promise;
+  await bench.submit([db, service('web', { needs: { db: 'started' } })]);
+  await bench.plane.run(5_000);
+  const written = bench.names('service');
+  started.resolve();
+  assert.deepEqual(written, ['app_db']);
+  await bench.until(() => bench.images.length === 2);
+  assert.deepEqual(bench.images, ['db', 'web']);
 });

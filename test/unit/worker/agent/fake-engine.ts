@@ -58,6 +58,8 @@ export class FakeEngine {
   startError: Error | undefined;
   /** The call that waits for a hung mount until it is cancelled. */
   hangsIn: 'create' | 'start' | undefined;
+  /** No container starts before this resolves. */
+  slowStart: Promise<void> | undefined;
   /** A stopped container runs until this resolves. */
   slowStop: Promise<void> | undefined;
   readonly #logs = new Map<string, LogLine[]>();
@@ -85,8 +87,10 @@ export class FakeEngine {
       create: async (body, options) =>
         this.hangsIn === 'create' ? hang(options.signal) : this.#create(body, options),
       checkStart: async () => undefined,
-      startContainer: async (id, signal) =>
-        this.hangsIn === 'start' ? hang(signal) : this.#start(id),
+      startContainer: async (id, signal) => {
+        if (this.slowStart) await this.slowStart;
+        return this.hangsIn === 'start' ? hang(signal) : this.#start(id);
+      },
       admitTraffic: async (id) => void this.calls.push(`admit ${this.#get(id).config.Image}`),
       setAllowLists: async (id, allowLists) =>
         void this.containers.set(id, { ...this.#get(id), allowLists }),
