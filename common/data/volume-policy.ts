@@ -21,6 +21,15 @@ export const SEED_LABEL = 'swarm.volume.seed';
 /** The targets of the configs and secrets that hold a seed's files are below it. */
 export const SEED_DIRECTORY = '/.swarm-seed';
 
+/** The seed of an empty directory has only an owner and a mode, and lets the image fill the volume. */
+export function seedsFiles(
+  options:
+    | { readonly labels: Readonly<Record<string, string>>; readonly nocopy: boolean }
+    | undefined,
+): boolean {
+  return options?.labels[SEED_LABEL] !== undefined && options.nocopy;
+}
+
 /** NFS, CIFS, tmpfs and the like, as opposed to a plain directory, a bind or a block device. */
 export function hasRemoteOptions({
   type = '',

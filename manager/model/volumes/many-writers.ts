@@ -1,6 +1,6 @@
 // Volumes with `x-writers: many`: one pinned copy, which any number of tasks on its node may write.
 
-import { MANY_WRITERS } from '../../../common/data/volume-policy.ts';
+import { MANY_WRITERS, SEED_LABEL } from '../../../common/data/volume-policy.ts';
 import { cleanPath, isBindName } from '../../../common/data/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { Mount, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
@@ -60,6 +60,9 @@ export function manyWritersRemedy(service: Service, { name, target }: LocalVolum
       dataName(mount, task) === name && dataName(mount, { ...task, slot: task.slot + 1 }) !== name,
   );
   if (isPerSlot) return `Give all replicas one volume with ${MANY_WRITERS}`;
+  const source = dataMounts(task.spec).find((mount) => mount.source === name)?.volumeOptions
+    ?.labels[SEED_LABEL];
+  if (source) return `Write the mount of ${source} in the long syntax, and give it ${MANY_WRITERS}`;
   return isBindName(name)
     ? `Move the files to a named volume with ${MANY_WRITERS}`
     : `Give the volume ${MANY_WRITERS}`;

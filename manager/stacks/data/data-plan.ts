@@ -4,7 +4,7 @@ import { type DataOutcome, RESEEDED_NOTE } from '../../../common/api/stacks/stac
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { truncatedList } from '../../../common/base/text.ts';
-import { SEED_LABEL } from '../../../common/data/volume-policy.ts';
+import { seedsFiles } from '../../../common/data/volume-policy.ts';
 import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
@@ -133,7 +133,7 @@ function* slotForecasts(
     const forecast = located
       ? locatedForecast(tx, task, located)
       : untrackedForecast(tx, mount, name);
-    const isSeeded = mount.volumeOptions?.labels[SEED_LABEL] !== undefined;
+    const isSeeded = seedsFiles(mount.volumeOptions);
     yield { source, target, ...noted(isSeeded ? seeded(forecast) : forecast, name) };
   }
   for (const located of volumes) {

@@ -1,7 +1,7 @@
 // @covers worker/engine/volume manager/stacks/data swarmctl/stack/convert
 
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { chownSync, rmSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
@@ -42,11 +42,14 @@ describe('seeded volumes', { skip: noLab }, () => {
   const compose = (writer: string) =>
     project.compose({
       services: {
-        [writer]: service(['./data:/data', './empty:/empty', './acme.json:/acme.json'], {
-          user: 'nobody',
-          configs: [{ source: 'real', target: '/data/real' }],
-          pre_start: [{ command: 'cp /data/code /data/migrated' }],
-        }),
+        [writer]: service(
+          ['./data:/data', './empty:/empty', './own:/own', './acme.json:/acme.json'],
+          {
+            user: 'nobody',
+            configs: [{ source: 'real', target: '/data/real' }],
+            pre_start: [{ command: 'cp /data/code /data/migrated' }],
+          },
+        ),
         reader: service(['./data/uploads:/uploads:ro']),
       },
       configs: { real: { content: 'config\n' } },
@@ -56,6 +59,8 @@ describe('seeded volumes', { skip: noLab }, () => {
     project = new ProjectDirectory();
     for (const name of ['code', 'state', 'old']) project.write(`data/${name}`, 'one\n');
     for (const name of ['data/uploads/.gitkeep', 'acme.json']) project.write(name, '');
+    project.write('own/.gitkeep', '');
+    chownSync(`${project.path}/own`, 65534, 65534);
     compose('web');
     lab = await Lab.up({ workers: 1 });
     await deploy();
@@ -68,6 +73,7 @@ describe('seeded volumes', { skip: noLab }, () => {
       'code migrated old real state uploads',
     );
     await run('web', 'echo own | tee /data/state /data/uploads/new /acme.json');
+    assert.equal(await run('web', 'touch /own/new; ls -A /own'), 'new');
     assert.equal(await run('reader', 'cat /uploads/new'), 'own');
     assert.match(await deploy('--dry-run'), /has no changes/);
     await swarmctl('service update --force app_web');

@@ -20,13 +20,19 @@ interface Merge {
   readonly tree: SeededTree;
   readonly manifest: Manifest;
   readonly entries: ReadonlyMap<string, SeedEntry>;
+  readonly writer: Owner | undefined;
 }
 
 /** Idempotent. Returns the paths at which a container's change keeps out one of the source. */
 export async function mergeSeed({ root, entries, subpaths, writer }: MergeArgs): Promise<string[]> {
   const [tree, manifest] = [new SeededTree(root), new Manifest(root)];
   const parentsFirst = entries.toSorted((a, b) => a.path.length - b.path.length);
-  const merge = { tree, manifest, entries: new Map(parentsFirst.map((one) => [one.path, one])) };
+  const merge = {
+    tree,
+    manifest,
+    writer,
+    entries: new Map(parentsFirst.map((one) => [one.path, one])),
+  };
   await tree.removeTemporary();
   await removeObsolete(merge, subpaths);
   const conflicts: string[] = [];
@@ -43,7 +49,7 @@ export async function mergeSeed({ root, entries, subpaths, writer }: MergeArgs):
   return conflicts.sort();
 }
 
-/** Removes what the source no longer has, or has as another type, unless a container changed it. */
+/** Removes what the source no longer has, or has as another type, unless a container wrote it. */
 async function removeObsolete(
   { tree, manifest, entries }: Merge,
   subpaths: readonly string[],
@@ -58,7 +64,7 @@ async function removeObsolete(
     const base = manifest.get(path);
     if (!base || path === '' || wanted.includes(path)) return;
     await tree.remove(conflictPath(path), base.digest);
-    await tree.remove(path, base.digest);
+    if (!base.isAdopted) await tree.remove(path, base.digest);
     manifest.delete(path);
   };
   for (const subpath of subpaths) await visit(subpath);
@@ -70,34 +76,64 @@ async function mergeDirectory(merge: Merge, entry: SeedEntry): Promise<boolean> 
   const { path, mode } = entry;
   const base = manifest.get(path);
   if (base?.mode === mode) return true;
+  const isAdopted = base?.isAdopted ?? (path !== '' && (await tree.stat(path)) !== undefined);
   await makeDirectories(merge, path);
   const found = await tree.stat(path);
   if (!found?.isDirectory()) return false;
   if (base) await tree.setAttributes(path, { ...found, mode });
+  else if (merge.entries.size === 1) await shareRoot(merge, entry, found);
   // A new volume's root. A directory that a container has used keeps its owner and mode.
   else if (found.uid === 0 && (await tree.isEmpty(path))) await tree.setAttributes(path, entry);
-  manifest.set(path, { digest: DIRECTORY, mode });
+  manifest.set(path, { digest: DIRECTORY, mode, isAdopted });
   return true;
+}
+
+/** Adds an empty source's write access to that of the image, whose owner and files the root may have. */
+async function shareRoot(
+  { tree, writer }: Merge,
+  source: SeedEntry,
+  found: Attributes,
+): Promise<void> {
+  const isEmpty = await tree.isEmpty('');
+  // A private directory with data stays private, or PostgreSQL would refuse it.
+  if (!isEmpty && !(found.mode & 0o007)) return;
+  const isWritersOwn = writer?.uid === source.uid;
+  const uid = source.uid !== 0 && (found.uid === 0 || isWritersOwn) ? source.uid : found.uid;
+  const sharesGroup = uid === found.uid && source.gid !== 0 && (source.mode & 0o020) !== 0;
+  // The former owner keeps its access through the group.
+  const groupBits = uid !== found.uid || sharesGroup ? 0o070 : 0;
+  const worldBits = source.mode & 0o002 ? 0o777 : 0;
+  const gid = sharesGroup && !(found.mode & 0o020) ? source.gid : found.gid;
+  await tree.setAttributes('', { uid, gid, mode: (found.mode & 0o7777) | groupBits | worldBits });
 }
 
 async function mergeFile(merge: Merge, entry: SeedEntry, data: Buffer): Promise<boolean> {
   const { tree, manifest } = merge;
   const { path, mode } = entry;
   const [base, digest] = [manifest.get(path), digestOf(data)];
-  if (base?.digest !== digest && !(await updateContent(merge, entry, data))) return false;
+  let isAdopted = base?.isAdopted ?? true;
+  if (base?.digest !== digest) {
+    const current = await tree.digest(path);
+    isAdopted = current !== undefined && (isAdopted || current === digest);
+    if (!(await updateContent(merge, entry, data, current))) return false;
+  }
   const found = base && base.mode !== mode ? await tree.stat(path) : undefined;
   if (found?.isFile()) await tree.setAttributes(path, { ...found, mode });
-  manifest.set(path, { digest, mode });
+  manifest.set(path, { digest, mode, isAdopted });
   return !(await tree.stat(conflictPath(path)));
 }
 
 /** Writes the source's version to its path, or beside a container's version. False if neither works. */
-async function updateContent(merge: Merge, entry: SeedEntry, data: Buffer): Promise<boolean> {
+async function updateContent(
+  merge: Merge,
+  entry: SeedEntry,
+  data: Buffer,
+  current: string | undefined,
+): Promise<boolean> {
   const { tree, manifest } = merge;
   const { path } = entry;
   const [base, aside] = [manifest.get(path), conflictPath(path)];
   if (base) await tree.remove(aside, base.digest);
-  const current = await tree.digest(path);
   if (current === digestOf(data)) return true;
   if (current === undefined) await makeDirectories(merge, parentOf(path));
   if (current === undefined || current === base?.digest) {

@@ -10,6 +10,8 @@ const HASH_BYTES = 6;
 const ROW_BYTES = 2 * HASH_BYTES + 2;
 /** ext4 has 4 KiB for all xattrs of a file, which is also why paths are stored as hashes. */
 const ROWS_MAX = 272;
+/** The key of the row that precedes the adopted ones. To 0.4.0 it is the row of a removed path. */
+const SEPARATOR = 'ff'.repeat(HASH_BYTES);
 const UNSUPPORTED = ['ENOTSUP', 'EOPNOTSUPP', 'EPERM'];
 
 /** The digest of every directory. */
@@ -18,6 +20,8 @@ export const DIRECTORY = '00'.repeat(HASH_BYTES);
 export interface Version {
   readonly digest: string;
   readonly mode: number;
+  /** A container wrote the path first, so the merge may update it but never removes it. */
+  readonly isAdopted: boolean;
 }
 
 export function digestOf(data: string | Uint8Array): string {
@@ -40,11 +44,18 @@ export class Manifest {
       'latin1',
     );
     refuseNewer('the seed manifest', bytes[0] ?? VERSION, VERSION);
+    let isAdopted = false;
     for (let at = 1; at + ROW_BYTES <= bytes.length; at += ROW_BYTES) {
       const row = bytes.subarray(at);
-      this.#rows.set(row.toString('hex', 0, HASH_BYTES), {
+      const key = row.toString('hex', 0, HASH_BYTES);
+      if (key === SEPARATOR) {
+        isAdopted = true;
+        continue;
+      }
+      this.#rows.set(key, {
         digest: row.toString('hex', HASH_BYTES, 2 * HASH_BYTES),
         mode: row.readUInt16BE(2 * HASH_BYTES),
+        isAdopted,
       });
     }
   }
@@ -75,11 +86,14 @@ export class Manifest {
   }
 
   #store(): void {
-    const rows = [...this.#rows]
-      .slice(-ROWS_MAX)
-      .map(([key, { digest, mode }]) =>
-        Buffer.from(key + digest + mode.toString(16).padStart(4, '0'), 'hex'),
-      );
+    const newest = [...this.#rows].slice(-ROWS_MAX);
+    const created = newest.filter(([, { isAdopted }]) => !isAdopted);
+    const adopted = newest.filter(([, { isAdopted }]) => isAdopted);
+    if (adopted.length > 0)
+      adopted.unshift([SEPARATOR, { digest: DIRECTORY, mode: 0, isAdopted: true }]);
+    const rows = [...created, ...adopted].map(([key, { digest, mode }]) =>
+      Buffer.from(key + digest + mode.toString(16).padStart(4, '0'), 'hex'),
+    );
     const value = Buffer.concat([Buffer.of(VERSION), ...rows]).toString('latin1');
     ignoringErrors(UNSUPPORTED, () => setXattr(this.#root, MANIFEST_XATTR, value));
   }

@@ -4,7 +4,7 @@ import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { failedPrecondition, invalid } from '../../../../common/base/errors.ts';
 import { truncatedList } from '../../../../common/base/text.ts';
 import {
-  SEED_LABEL,
+  seedsFiles,
   VOLUME_POLICY_LABEL,
   WRITERS,
   WRITERS_FEATURE_LEVEL,
@@ -128,7 +128,7 @@ function refuseSplit(tx: ReadTx, stored: Service, service: Service): void {
     if (policy !== 'pin' || !isPerNode || !isWritable) continue;
     const mount = volumeMounts(service.spec?.task).find(({ source }) => source === name);
     // A policy is the user's choice, and each copy of a seeded volume gets the project's files.
-    if (!mount || labelledPolicy(mount) || mount.volumeOptions?.labels[SEED_LABEL]) continue;
+    if (!mount || labelledPolicy(mount) || seedsFiles(mount.volumeOptions)) continue;
     const home = tx
       .find('claim', { volume: name })
       .find(({ owners }) => owners.some((owner) => owner.service === nameOf(service.spec)));

@@ -23,7 +23,7 @@ export interface BindLayout {
   readonly binds: readonly LocalBind[];
   /** The paths that have a volume of their own, outermost first. */
   readonly roots: readonly string[];
-  /** The volumes that services mount now, and whether each is seeded. */
+  /** The volumes that services mount now, and whether each is seeded with files. */
   readonly deployed: ReadonlyMap<string, { readonly isSeeded: boolean }>;
 }
 
@@ -39,7 +39,8 @@ export function bindLayout(stack: StackScope): BindLayout {
     mountsOf,
   )) {
     const label = VolumeOptions?.Labels?.[SEED_LABEL];
-    if (label || !deployed.has(Source)) deployed.set(Source, { isSeeded: Boolean(label) });
+    const isSeeded = Boolean(label && VolumeOptions?.NoCopy);
+    if (isSeeded || !deployed.has(Source)) deployed.set(Source, { isSeeded });
     if (label) paths.add(resolve(stack.loaded.directory, label));
   }
   const written = new Set(binds.filter((bind) => bind.needsVolume).map(({ source }) => source));

@@ -27,7 +27,7 @@ import {
   mayCreate,
   mountsOf,
 } from './bind-layout.ts';
-import { pathInVolume, seedFiles, seedReferences } from './seeds.ts';
+import { ownerSeed, pathInVolume, seedFiles, seedReferences } from './seeds.ts';
 
 export interface Mounted {
   readonly mounts?: readonly Mount[];
@@ -123,6 +123,10 @@ function inVolume(scope: BindScope, root: string, source: string): Mounted {
   const Subpath = subpath || undefined;
   // Once the volume is deployed, it has the data and the file is right as it is.
   const isNews = !bind.read_only && !hasVolumeOf(scope, root);
+  // Nodes expand templates in labels.
+  const Labels = stackLabels(stack, {
+    [SEED_LABEL]: shownPath(stack, root).replaceAll('{{', '{{"{{"}}'),
+  });
   if (copies.length === 0) {
     if (isNews)
       report.warn(
@@ -130,16 +134,15 @@ function inVolume(scope: BindScope, root: string, source: string): Mounted {
           ? `the volume ${mount.Source} is mounted in place of ${shown}`
           : `${shown} does not exist, so the volume ${mount.Source} is mounted in its place`,
       );
+    const owner = bind.read_only || subpath || stack.hasOlderNodes ? [] : ownerSeed(scope, root);
+    if (owner.length > 0)
+      return { mounts: [{ ...mount, VolumeOptions: { Labels } }], copies: owner };
     return { mounts: [{ ...mount, VolumeOptions: compact({ ...mount.VolumeOptions, Subpath }) }] };
   }
   if (isNews)
     report.warn(
       `${shown} is copied into the volume ${mount.Source}, which keeps what tasks write; add :ro if tasks only read it`,
     );
-  // Nodes expand templates in labels.
-  const Labels = stackLabels(stack, {
-    [SEED_LABEL]: shownPath(stack, root).replaceAll('{{', '{{"{{"}}'),
-  });
   // A bind mount hides the image's files.
   return {
     mounts: [{ ...mount, VolumeOptions: compact({ NoCopy: true, Labels, Subpath }) }],

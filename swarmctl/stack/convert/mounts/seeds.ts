@@ -15,7 +15,7 @@ import {
 import type { Report } from '../report.ts';
 import { type ServiceScope, type StackScope, stackLabels } from '../scope.ts';
 import { nameForPath } from '../values.ts';
-import type { BindLayout } from './bind-layout.ts';
+import { type BindLayout, hasVolumeOf } from './bind-layout.ts';
 
 const NEW_DIRECTORY: FileInfo = {
   kind: 'directory',
@@ -92,6 +92,26 @@ export function seedReferences(
     const content = isFile && size > 0 ? addContent(stack, file) : addEmptyConfig(stack);
     return [{ ...content, file: { Name, UID, GID, Mode: isFile ? mode : mode | DIRECTORY_BIT } }];
   });
+}
+
+/** The seed of an empty directory: its owner and mode, if they let a user other than root write. */
+export function ownerSeed(scope: ServiceScope, root: string): FileMount[] {
+  const { stack, deployed, name } = scope;
+  const info = stack.files.stat(root);
+  const target = seedTarget(objectName(stack, root));
+  const { Configs = [], Mounts = [] } = deployed?.TaskTemplate.ContainerSpec ?? {};
+  // A missing directory must not remove the files that it has seeded.
+  if (Mounts.some((one) => one.Source === objectName(stack, root) && one.VolumeOptions?.NoCopy))
+    return [];
+  const current = Configs.find(({ File }) => File?.Name === target)?.File;
+  // The deployed seed stays, so that a deploy from another checkout restarts nothing.
+  if (current) return [{ ...addEmptyConfig(stack), file: current }];
+  if (info?.kind !== 'directory' || (info.uid === 0 && !(info.mode & 0o022))) return [];
+  if (hasVolumeOf(scope, root) && !stack.replaced?.has(name)) {
+    stack.deferred.add(name);
+    return [];
+  }
+  return seedReferences(scope, root, [{ path: root, info }], '');
 }
 
 /** Directories and empty files share one config. No project path is absolute, so its name is free. */

@@ -186,7 +186,7 @@ describe("a plan's data", () => {
     const bench = await StackBench.start(t);
     const mounts = [
       mount('vol'),
-      labelled('site', { [SEED_LABEL]: 'seed' }),
+      mount('site', { volumeOptions: { labels: { [SEED_LABEL]: 'seed' }, nocopy: true } }),
       BIND,
       NFS,
       { type: 2, target: '/tmp' },

@@ -135,6 +135,25 @@ test('a deploy by another user changes nothing', () => {
   assert.deepEqual(deploy(WRITER, { files: { ...own, stat } }, first).spec, first.spec);
 });
 
+test("an empty directory's owner is seeded, unless that would replace tasks", () => {
+  const own = memoryFiles({ 'data/.gitkeep': '' });
+  const stat: FileAccess['stat'] = (path) => {
+    const info = own.stat(path);
+    return info && { ...info, uid: 991 };
+  };
+  const setup = { files: { ...own, stat } };
+  const first = deploy(WRITER, setup);
+  assert.deepEqual(files(first), ['data/']);
+  assert.equal(containerOf(first).Mounts?.[0]?.VolumeOptions?.NoCopy, undefined);
+  assert.deepEqual(deploy(WRITER, { tree: {} }, first).spec, first.spec);
+  const old = deploy(WRITER, { tree: {} });
+  assert.deepEqual(deploy(WRITER, setup, old).spec, old.spec);
+  assert.deepEqual(
+    deploy(WRITER, { ...setup, replaced: new Set(['app_web']) }, old).spec,
+    first.spec,
+  );
+});
+
 test('the forms for older nodes stay until the tasks are replaced', () => {
   const services = {
     ...WRITER,

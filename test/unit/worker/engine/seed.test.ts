@@ -91,6 +91,28 @@ describe('merging a seed', { skip: process.getuid?.() !== 0 && 'trusted xattrs n
     assert.deepEqual(contents(), { b: null, 'b/own': 'own' });
   });
 
+  test("a container's file that the source gains is updated, but never removed", async () => {
+    fs.writeFileSync(at('f'), 'own');
+    fs.mkdirSync(at('d'));
+    for (const f of ['own', 'edited']) await seed({ d: null, f, g: 'g' });
+    await seed({});
+    assert.deepEqual(contents(), { d: null, f: 'edited' });
+  });
+
+  for (const [name, uid, mode, expected] of [
+    ["an empty source's owner may write beside the image's files", 0, 0o755, '991:0 775'],
+    ["an empty source keeps the image's owner", 70, 0o755, '70:70 755'],
+    ['an empty source keeps private data private', 0, 0o700, '0:0 700'],
+  ] as const) {
+    test(name, async () => {
+      fs.writeFileSync(at('f'), 'image');
+      fs.chownSync(at(), uid, uid);
+      fs.chmodSync(at(), mode);
+      await seed({}, { uid: 991 });
+      assert.equal(attributesOf(''), expected);
+    });
+  }
+
   test('the seed of a subpath leaves the rest alone', async () => {
     await seed({ a: null, 'a/f': 'f', g: 'one' });
     await mergeSeed({ ...argsOf({ a: null }), subpaths: ['a'] });
