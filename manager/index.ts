@@ -160,7 +160,7 @@ export { isOnProbation } from './model/routes/response-check.ts';
 export { routeStatus } from './model/routes/status.ts';
 export { isSleeping, scalesToZero } from './model/services/autoscale.ts';
 export { activeCanary, stableVersionOf } from './model/services/canary.ts';
-export { completedSlots, isCompletedOwner } from './model/services/completed.ts';
+export { completedSlots, isCompletedOwner, isCompletedTask } from './model/services/completed.ts';
 export { isDirty } from './model/services/dirty.ts';
 export { jobOutcome, runSpecOf } from './model/services/jobs.ts';
 export { defaultOrderOf } from './model/services/update-order.ts';

@@ -19,7 +19,7 @@ import { isGlobal, isJob, replicasOf } from './specs/modes.ts';
 import { nameOf } from './specs/specs.ts';
 import { declaredServices } from './specs/stack-content.ts';
 import { awaitsProcess } from './tasks/awaits-process.ts';
-import { isOwnFailure, reasonOf } from './tasks/reason.ts';
+import { hasSucceeded, isOwnFailure, reasonOf } from './tasks/reason.ts';
 import { mayRestart } from './tasks/restart-policy.ts';
 import {
   byAge,
@@ -125,7 +125,7 @@ export function dependencyWait(
 
 function meets(task: Task, condition: Condition): boolean {
   const state = stateOf(task);
-  if (state === TaskState.COMPLETE) return task.jobIteration !== undefined;
+  if (hasSucceeded(task)) return task.jobIteration !== undefined;
   if (condition === Condition.COMPLETED) return false;
   return (
     state === TaskState.RUNNING || (state === TaskState.STARTING && condition === Condition.STARTED)

@@ -56,6 +56,8 @@ export interface Controller {
   notice?(): Note | undefined;
   /** When the task's main process ended, if it has; in milliseconds since the epoch. */
   exitedAt?(): number | undefined;
+  /** Why the task's main process exited with 0. */
+  exitReason?(): TaskReason;
   /** True if no process of the task can have run. */
   neverStarted?(): boolean;
   /** What is known of the container now; undefined while there is none. */

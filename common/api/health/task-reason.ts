@@ -11,6 +11,7 @@ export type TaskReasonName =
   | 'paused'
   | 'bad-responses'
   | 'exited'
+  | 'stopped'
   | 'oom-killed'
   | 'unhealthy'
   | 'hook-failed'

@@ -28,7 +28,7 @@ import { slotKey } from '../services/slots.ts';
 import { faultText, servingOf } from '../serving.ts';
 import { isJob, replicasOf } from '../specs/modes.ts';
 import { awaitsProcess } from '../tasks/awaits-process.ts';
-import { reasonOf } from '../tasks/reason.ts';
+import { isStoppedByUser, reasonOf } from '../tasks/reason.ts';
 import { isExhausted } from '../tasks/restart-policy.ts';
 import {
   byAge,
@@ -380,5 +380,6 @@ function hasStarted(task: Task): boolean {
 
 function exitOf(task: Task): string {
   if (task.status?.err) return task.status.err;
+  if (isStoppedByUser(task)) return 'a user stopped its container';
   return stateOf(task) === TaskState.COMPLETE ? 'the task exited with 0' : 'the task was stopped';
 }

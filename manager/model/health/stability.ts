@@ -4,7 +4,7 @@ import type { Service, Task } from '../../../proto/gen/swarm/objects.ts';
 import { isUpdating } from '../releases/facts.ts';
 import { isCompletedTask, looksOneShot } from '../services/completed.ts';
 import { slotKey } from '../services/slots.ts';
-import { isOwnFailure } from '../tasks/reason.ts';
+import { isOwnFailure, isStoppedByUser } from '../tasks/reason.ts';
 import { isRunnable, stateSince } from '../tasks/tasks.ts';
 import { SHORT_RUN_MS, STABLE_MS, STABLE_WHEN_READY_MS } from '../thresholds.ts';
 import { lifetime } from './failures.ts';
@@ -28,7 +28,7 @@ export function exitWaitMs(service: Service, tasks: readonly Task[]): number {
   let longest = 0;
   for (const slot of groupBy(tasks, (task) => slotKey(service, task)).values()) {
     const previous = slot.at(-2);
-    if (!previous) continue;
+    if (!previous || isStoppedByUser(previous)) continue;
     const ms = lifetime(previous);
     if (isCompletedTask(previous) || (isOwnFailure(previous) && ms <= SHORT_RUN_MS))
       longest = Math.max(longest, ms);

@@ -6,21 +6,35 @@ import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { Service, Task, VolumeOwner } from '../../../proto/gen/swarm/objects.ts';
 import {
   RestartPolicy_RestartCondition as Condition,
+  type EndpointSpec,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { lifetime } from '../health/failures.ts';
 import { isJob } from '../specs/modes.ts';
+import { hasSucceeded } from '../tasks/reason.ts';
 import { isExhausted, restartOf } from '../tasks/restart-policy.ts';
-import { byAge, stateOf } from '../tasks/tasks.ts';
+import { byAge } from '../tasks/tasks.ts';
+import { SHORT_RUN_MS } from '../thresholds.ts';
 import { isDirty, isNewRelease } from './dirty.ts';
 import { slotKey } from './slots.ts';
 
 /** Under the restart condition `any`, a service's task is meant to keep running, so any exit is a failure. */
 export function isCompletedTask(task: Task): boolean {
-  if (stateOf(task) !== TaskState.COMPLETE) return false;
+  if (!hasSucceeded(task)) return false;
   const isOfJob = task.desiredState === TaskState.COMPLETE || task.jobIteration !== undefined;
-  return isOfJob || restartOf(task.spec?.restart).condition !== Condition.ANY;
+  if (isOfJob) return true;
+  return restartOf(task.spec?.restart).condition !== Condition.ANY && !wasServer(task);
+}
+
+/** Ports alone make no server: a short run, such as an ACME client's, may have them too. */
+function wasServer(task: Task): boolean {
+  return isExposed(task.endpoint?.spec) && lifetime(task) > SHORT_RUN_MS;
+}
+
+function isExposed(endpoint: EndpointSpec | undefined): boolean {
+  return Boolean(endpoint?.ports.length) || isRouted(endpoint);
 }
 
 /** For the tasks of a service's slot, oldest first. The reaper keeps the last one. */
@@ -53,7 +67,7 @@ export function completedTaskOf(
 /** It is never restarted, and has none of a server's ports, routes and health checks. */
 export function looksOneShot({ spec }: Service): boolean {
   if (spec?.task?.restart?.condition !== Condition.NONE) return false;
-  if (spec.endpoint?.ports.length || isRouted(spec.endpoint)) return false;
+  if (isExposed(spec.endpoint)) return false;
   return containersIn(spec.task).every(
     ({ healthcheck }) => (healthcheck?.test[0] ?? 'NONE') === 'NONE',
   );

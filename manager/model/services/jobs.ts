@@ -4,13 +4,13 @@ import {
   RestartPolicy_RestartCondition,
   type ServiceSpec,
 } from '../../../proto/gen/swarm/specs.ts';
-import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { nodeName } from '../nodes/node-name.ts';
 import { acceptsTasks } from '../nodes/nodes.ts';
 import { isJob } from '../specs/modes.ts';
+import { hasSucceeded, isStoppedByUser } from '../tasks/reason.ts';
 import { isExhausted } from '../tasks/restart-policy.ts';
-import { byAge, isRunnable, iterationOf, stateOf } from '../tasks/tasks.ts';
+import { byAge, isRunnable, iterationOf } from '../tasks/tasks.ts';
 import { isOld } from './dirty.ts';
 import { slotKey } from './slots.ts';
 
@@ -81,13 +81,17 @@ export function hasOutdatedRun(tx: ReadTx, job: Service): boolean {
   return last !== undefined && isOld(tx, job, last);
 }
 
-function errorOf(tx: ReadTx, { status, nodeId }: Task): string {
-  const error = status?.err || 'the task was interrupted: its node became unavailable';
+function errorOf(tx: ReadTx, task: Task): string {
+  const { status, nodeId } = task;
+  const cause = isStoppedByUser(task)
+    ? 'a user stopped its container'
+    : 'its node became unavailable';
+  const error = status?.err || `the task was interrupted: ${cause}`;
   return nodeId ? `${error} (on ${nodeName(tx, nodeId)})` : error;
 }
 
 export function isComplete(tasks: readonly Task[]): boolean {
-  return tasks.some((task) => stateOf(task) === TaskState.COMPLETE);
+  return tasks.some(hasSucceeded);
 }
 
 /** The spec of a cron job's runs. Retries are never unlimited: a failing run would block all later ones. */

@@ -2,9 +2,9 @@
 
 import type { Culprit } from '../../../common/api/health/findings.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
-import { TaskReason } from '../../../proto/gen/swarm/types.ts';
+import { TaskReason, TaskState } from '../../../proto/gen/swarm/types.ts';
 import { legacyReason, legacySubject } from './legacy-reason.ts';
-import { endedByItself } from './tasks.ts';
+import { endedByItself, stateOf } from './tasks.ts';
 
 const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.UNRECOGNIZED]: 'spec',
@@ -20,6 +20,7 @@ const CULPRITS: Readonly<Record<TaskReason, Culprit>> = {
   [TaskReason.PAUSED]: 'spec',
   [TaskReason.BAD_RESPONSES]: 'application',
   [TaskReason.EXITED]: 'application',
+  [TaskReason.STOPPED]: 'application',
   [TaskReason.OOM_KILLED]: 'application',
   [TaskReason.UNHEALTHY]: 'application',
   [TaskReason.HOOK_FAILED]: 'application',
@@ -67,4 +68,13 @@ export function culpritOf(task: Task): Culprit {
 /** Only such an end uses a restart attempt, or counts against a release. */
 export function isOwnFailure(task: Task): boolean {
   return endedByItself(task) && culpritOf(task) !== 'platform';
+}
+
+export function isStoppedByUser({ status }: Task): boolean {
+  return status?.reason === TaskReason.STOPPED;
+}
+
+/** The state COMPLETE alone proves no success: many programs exit with 0 on their stop signal. */
+export function hasSucceeded(task: Task): boolean {
+  return stateOf(task) === TaskState.COMPLETE && !isStoppedByUser(task);
 }

@@ -40,9 +40,8 @@ export function mayRestart(task: Task, history: readonly Task[]): boolean {
   if (task.status?.reason === TaskReason.MISPLACED_PLATFORM) return true;
   const policy = restartOf(task.spec?.restart);
   if (policy.condition === Condition.NONE) return false;
-  if (policy.condition === Condition.ON_FAILURE && stateOf(task) === TaskState.COMPLETE) {
-    return false;
-  }
+  const needsFailure = policy.condition === Condition.ON_FAILURE || task.jobIteration !== undefined;
+  if (needsFailure && stateOf(task) === TaskState.COMPLETE) return false;
   if (policy.maxAttempts === 0 || !isOwnFailure(task)) return true;
   const end = stateSince(task);
   const ends = attempts(task, history).filter(

@@ -10,7 +10,7 @@ import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { lifetime } from '../../model/health/failures.ts';
 import { looksOneShot } from '../../model/services/completed.ts';
 import { exposureOf } from '../../model/serving.ts';
-import { isOwnFailure } from '../../model/tasks/reason.ts';
+import { hasSucceeded, isOwnFailure } from '../../model/tasks/reason.ts';
 import { restartOf } from '../../model/tasks/restart-policy.ts';
 import { endedByItself, isRunnable, stateOf } from '../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../model/thresholds.ts';
@@ -22,7 +22,7 @@ export function mayComplete(spec: TaskSpec | undefined): boolean {
 
 /** An exit with 0 is no failure if the restart policy accepts it and the task replaces no server. */
 export function isCompletedOneShot(plan: Plan, key: string, task: Task): boolean {
-  if (stateOf(task) !== TaskState.COMPLETE || !mayComplete(task.spec)) return false;
+  if (!hasSucceeded(task) || !mayComplete(task.spec)) return false;
   const slot = plan.slots.get(key) ?? [];
   const index = slot.findIndex(({ id }) => id === task.id);
   if (slot.slice(index + 1).some(isRunnable)) return false;

@@ -13,7 +13,7 @@ import { awaitsUpdate, slotKey } from '../../model/services/slots.ts';
 import { monitorMs } from '../../model/services/update-config.ts';
 import { defaultOrderOf } from '../../model/services/update-order.ts';
 import { isGlobal, isJob, targetStateOf } from '../../model/specs/modes.ts';
-import { reasonOf } from '../../model/tasks/reason.ts';
+import { hasSucceeded, reasonOf } from '../../model/tasks/reason.ts';
 import { mayRestart, restartOf } from '../../model/tasks/restart-policy.ts';
 import { hasEnded, isRunnable, isRunning, stateOf } from '../../model/tasks/tasks.ts';
 import { mustStopFirst, serviceVolumes } from '../../model/volumes/local-volumes.ts';
@@ -48,7 +48,7 @@ function restartTask(
   const { now } = plan.view;
   const lost = task.nodeId !== '' && isInvalid(plan.nodeOf(task));
   if (!hasEnded(task) && !lost) return;
-  if (isJob(plan.service) && stateOf(task) === TaskState.COMPLETE) return;
+  if (isJob(plan.service) && hasSucceeded(task)) return;
   const siblings = plan.runnable(key).filter(({ id }) => id !== task.id);
   if (hasEnded(task) && task.desiredState === TaskState.READY) {
     // It failed while it waited for its turn: the turn of the next is not before its own.
@@ -173,7 +173,7 @@ const provenTimes = new WeakMap<Plan, number>();
 /** When the first task with the service's spec passed; Infinity if none has. */
 export function passedAt(plan: Plan): number {
   const timeOf = (task: Task) => {
-    const isDone = stateOf(task) === TaskState.COMPLETE && mayComplete(task.spec);
+    const isDone = hasSucceeded(task) && mayComplete(task.spec);
     const runs = isRunnable(task) && isRunning(task) && !isUnproven(task);
     if (!(runs || isDone) || isDirty(plan.service, task, plan.nodeOf(task))) return Infinity;
     return runs ? plan.stateSince(task) : -Infinity;

@@ -178,6 +178,7 @@ test("nothing starts a finished task's container, and the refusal's remedy works
       docker(command, 'renamed'),
       /task has ended.*"swarmctl stack restart -p shop shop_limited"/,
     );
+  await converges(async () => assert.match(await why('limited'), /stopped its container/));
   await project.stack('restart', 'shop_limited');
   await answers('limited', 1);
   assert.equal(await docker('inspect', '-f', '{{.State.Status}}', 'renamed'), 'exited');

@@ -27,7 +27,7 @@ import {
   TemporaryError,
 } from '../controller.ts';
 import { TaskAllowLists } from './allow-lists.ts';
-import { lostWithHost } from './exit-error.ts';
+import { exitReason, lostWithHost } from './exit-error.ts';
 import { AnyPortWatch } from './readiness/any-port-watch.ts';
 import { PartialPortWatch } from './readiness/partial-port-watch.ts';
 import { portStatus } from './readiness/port-status.ts';
@@ -217,6 +217,10 @@ export class ContainerController implements Controller {
   exitedAt(): number | undefined {
     if (this.#restart.wasCancelled) return undefined;
     return this.#main.find()?.state.finishedAt || undefined;
+  }
+
+  exitReason(): TaskReason {
+    return exitReason(this.#task, this.#main.find()?.stoppedByUser);
   }
 
   neverStarted(): boolean {

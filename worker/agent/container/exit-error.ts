@@ -8,6 +8,7 @@ import { TaskExitError } from '../controller.ts';
 interface Exit extends Partial<Pick<ContainerState, 'lostWith' | 'oomKilled'>> {
   readonly exitCode: number;
   readonly error?: string | undefined;
+  readonly stoppedByUser?: boolean | undefined;
 }
 
 /** For an exit with another code than 0. `oomKill` is the text for one by the OOM killer. */
@@ -19,7 +20,13 @@ export function exitError(task: Task, exit: Exit, oomKill: string): TaskExitErro
   if (exit.lostWith === 'runtime') return failure(TaskReason.RUNTIME_FAILED, RUNTIME_FAILED);
   // A job may have filled the disk itself, and would repeat its work without end.
   const isJob = Boolean(task.jobIteration || task.oneOff);
-  return failure(exit.lostWith === 'disk' && !isJob ? TaskReason.DISK_FULL : TaskReason.EXITED);
+  if (exit.lostWith === 'disk' && !isJob) return failure(TaskReason.DISK_FULL);
+  return failure(exitReason(task, exit.stoppedByUser));
+}
+
+/** A one-off job's client forwards signals, and expects only the exit code. */
+export function exitReason(task: Task, stoppedByUser: boolean | undefined): TaskReason {
+  return stoppedByUser && !task.oneOff ? TaskReason.STOPPED : TaskReason.EXITED;
 }
 
 export function lostWithHost(): Error {

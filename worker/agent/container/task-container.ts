@@ -211,8 +211,9 @@ export class TaskContainer {
           throw unhealthyError(this.find());
         }),
       ]);
-      const state = this.find()?.state;
-      if (exitCode !== 0) throw exitError(this.#task, { ...state, exitCode, error }, oomKill);
+      const { state, stoppedByUser } = this.find() ?? {};
+      if (exitCode !== 0)
+        throw exitError(this.#task, { ...state, exitCode, error, stoppedByUser }, oomKill);
       if (state?.lostWith === 'host') throw lostWithHost();
     } finally {
       unsubscribe();

@@ -195,7 +195,8 @@ export class TaskManager {
   }
 
   #endOf(state: TaskState): Partial<FailureStatus> {
-    if (state === TaskState.COMPLETE) return { reason: TaskReason.EXITED };
+    if (state === TaskState.COMPLETE)
+      return { reason: this.#components.controller.exitReason?.() ?? TaskReason.EXITED };
     if (state !== TaskState.SHUTDOWN) return {};
     const warning = this.#components.controller.stopWarning?.();
     const failure = warning && failureStatus(warning);

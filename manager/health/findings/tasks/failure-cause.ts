@@ -147,6 +147,14 @@ function containerCause(task: Task, service: Service, error: string): FailureCau
         advise`Fix the application or its health check. If it only starts slowly, ${raise(service, 'health-start-period', sidecarOf(task))}.`),
     };
   }
+  if (reason === TaskReason.STOPPED) {
+    return {
+      kind: 'task-failed',
+      text: exitCause(task, service).text,
+      details: ['A user or a tool stopped its container, as with "docker stop" or "docker kill".'],
+      advice: 'If that was not intended, check what uses the engine socket on that node.',
+    };
+  }
   return reason === TaskReason.EXITED
     ? exitCause(task, service)
     : obstacleCause(task, service, error);

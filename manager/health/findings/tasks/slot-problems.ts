@@ -168,8 +168,7 @@ function stoppedProblem(
 ): SlotProblem | undefined {
   const task = slot.at(-1);
   if (!task || !isExhausted(slot)) return undefined;
-  const state = stateOf(task);
-  if (isJob(service) && state === TaskState.COMPLETE) return undefined;
+  if (isJob(service) && isCompletedTask(task)) return undefined;
   const node = tx.get('node', task.nodeId);
   if (isGlobal(service) && !(node && acceptsTasks(service, node))) return undefined;
   const problem = endedByItself(task)

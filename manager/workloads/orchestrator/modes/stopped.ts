@@ -3,6 +3,7 @@ import type { Task } from '../../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../../proto/gen/swarm/types.ts';
 import { isInvalid } from '../../../model/nodes/nodes.ts';
 import { isGlobal, isJob, replicasOf } from '../../../model/specs/modes.ts';
+import { hasSucceeded } from '../../../model/tasks/reason.ts';
 import { isExhausted } from '../../../model/tasks/restart-policy.ts';
 import { hasEnded, stateOf } from '../../../model/tasks/tasks.ts';
 import type { Plan } from '../plan.ts';
@@ -13,7 +14,7 @@ import { mayRestartOn } from './global.ts';
 /** Shuts down the tasks of a stopped service. The completions of a job still count afterwards. */
 export function* stopTasks(plan: Plan): Steps {
   for (const key of plan.slots.keys()) {
-    const isDone = (task: Task) => isJob(plan.service) && stateOf(task) === TaskState.COMPLETE;
+    const isDone = (task: Task) => isJob(plan.service) && hasSucceeded(task);
     const runnable = plan.runnable(key).filter((task) => !isDone(task));
     // The newest task carries the slot's mark, even if it is a failed successor of the running one.
     const newest = runnable.length > 0 ? (plan.slots.get(key) ?? []).slice(-1) : [];

@@ -1,5 +1,6 @@
 import {
   completedSlots,
+  isCompletedTask,
   isRunnable,
   type ReadTx,
   stableVersionOf,
@@ -25,7 +26,7 @@ export function countTasks(tx: ReadTx, service: Service): ServiceCounts {
     CompletedTasks:
       iteration === undefined
         ? completedSlots(service, tasks)
-        : tasks.filter(isIn(TaskState.COMPLETE)).length,
+        : tasks.filter(isCompletedTask).length,
   };
 }
 
@@ -39,7 +40,7 @@ function desired({ spec }: Service, tasks: readonly Task[], wanted: readonly Tas
   if (mode?.$case === 'replicatedJob') return mode.replicatedJob.maxConcurrent;
   if (mode?.$case !== 'globalJob') return wanted.length;
   const nodes = (some: readonly Task[]) => new Set(some.map(({ nodeId }) => nodeId)).size;
-  return nodes(tasks) - nodes(tasks.filter(isIn(TaskState.COMPLETE)));
+  return nodes(tasks) - nodes(tasks.filter(isCompletedTask));
 }
 
 function isIn(state: TaskState): (task: Task) => boolean {

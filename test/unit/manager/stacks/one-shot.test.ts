@@ -201,3 +201,47 @@ test('an operation on its volume neither stops nor starts a completed job', asyn
     bench.plane.store.view((tx) => isCompletedOwner(tx, { service: 'app_assets', slot: 0 })),
   );
 });
+
+for (const [name, condition, init, exitCode, stoppedByUser] of [
+  ['a stopped server under on-failure', Condition.ON_FAILURE, {}, 0, true],
+  ['a stopped server under none', Condition.NONE, {}, 0, true],
+  ['a killed server', Condition.NONE, {}, 137, true],
+  ['a stopped job', Condition.ANY, { isJob: true }, 0, true],
+  ['a published server that exits with 0', Condition.ON_FAILURE, { port: 8080 }, 0, false],
+] as const) {
+  test(`${name} is an error, until a start, restart or deploy runs it again`, async (t) => {
+    const bench = await StackBench.start(t, 1);
+    const { plane } = bench;
+    const { engine } = plane.nodes[0]!;
+    const model = [service('web', { ...init, task: { restart: { condition } } })];
+    const running = () =>
+      [...engine.containers.values()].find(({ state }) => state.status === 'running');
+    await bench.submit(model);
+    await bench.until(() => running() !== undefined);
+    const serviceId = bench.service('web')!.id;
+    for (const recover of [
+      () => plane.during(plane.control.startService({ serviceId })),
+      () => plane.during(plane.control.restartService({ serviceId })),
+      () => bench.submit(model),
+    ]) {
+      await plane.run(stoppedByUser ? 30_000 : 70_000);
+      running()!.stoppedByUser = stoppedByUser;
+      engine.exit(running()!.taskId, exitCode);
+      await plane.run(10_000);
+      assert.equal(running(), undefined);
+      const raft = { members: [], hasLeader: true };
+      const { findings } = await diagnose(
+        { clock: plane.clock, view: (read) => plane.store.view(read), raft },
+        { type: 'stack', name: 'app' },
+      );
+      const error = findings.find(({ severity, task }) => task && severity === 'error');
+      assert.equal(error?.kind, 'isJob' in init ? 'job-failed' : 'restarts-exhausted');
+      assert.equal(error.details.join().includes('stopped its container'), stoppedByUser);
+      await recover();
+      await bench.until(() => running() !== undefined);
+    }
+    if ('isJob' in init) engine.exit(running()!.taskId, 0);
+    await plane.run(20_000);
+    assert.match(await bench.state(), /^deployed/);
+  });
+}
