@@ -87,6 +87,8 @@ export interface LoadedProject {
   project: Project;
   /** Each starts with `file:line:column: ` where it has a location. */
   warnings: string[];
+  /** Some variable was replaced by an empty string. */
+  hasUnsetVariables?: boolean;
   /** `file:line:column` of a path, or of its nearest ancestor that a file has. */
   locate(path: ModelPath): string;
   /** The variables of interpolation: the process's over those of the env files. */

@@ -8,7 +8,7 @@ import { waitForRoutes } from '../../service/route-wait.ts';
 import { watchSite } from '../../service/site.ts';
 import { parseTimeout } from '../../stack/deploy/apply.ts';
 import { applyActions, fetchMembers, serviceKey, type WaitFlags } from '../../stack/lifecycle.ts';
-import { planActions } from '../../stack/lifecycle-plan.ts';
+import { isStopped, planActions } from '../../stack/lifecycle-plan.ts';
 import { requireMember } from '../../stack/members.ts';
 import {
   addProjectOptions,
@@ -16,6 +16,7 @@ import {
   projectStack,
   SERVICES_ARGUMENT,
 } from '../../stack/project.ts';
+import { warnOfUndeployed } from '../../stack/undeployed.ts';
 
 interface Flags extends ProjectFlags, WaitFlags {
   readonly deps?: boolean;
@@ -73,6 +74,12 @@ async function act(
   for (const { Key, RestartRefusal } of all)
     if (RestartRefusal && actions.get(Key) === 'restart')
       throw new CliError(escapeLine(`${RestartRefusal} No service was restarted.`));
+  if (action !== 'stop') {
+    const keys = all
+      .filter((one) => actions.has(one.Key) && (action === 'restart' || isStopped(one)))
+      .map(({ Key }) => Key);
+    await warnOfUndeployed(context, flags, { stack: stack.Name, keys, extent: 'files' });
+  }
   if (flags.dryRun) {
     for (const [key, planned] of actions) print(context, `Would ${planned} ${key}`);
     return;

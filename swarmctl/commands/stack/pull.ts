@@ -16,6 +16,7 @@ import { type Context, describeError, print } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { imageName, lookUpImage } from '../../service/pin-image.ts';
 import { explainOldDaemon, stackPath } from '../../stack/api.ts';
+import { builtImageNames } from '../../stack/builds/built-names.ts';
 import { SERVICES_ARGUMENT } from '../../stack/project.ts';
 
 interface PullFlags extends ComposeOptions {
@@ -43,12 +44,9 @@ export function register(stack: Command, context: Context): void {
 }
 
 async function pull(context: Context, keys: readonly string[], flags: PullFlags): Promise<void> {
-  const { project, disabledServices } = await loadComposeProject(context, flags, {
-    services: keys,
-  });
-  const built = Object.entries({ ...project.services, ...disabledServices })
-    .filter(([, { build }]) => build)
-    .map(([key, { image }]) => imageName(image || `${project.name}-${key}`.toLowerCase()));
+  const loaded = await loadComposeProject(context, flags, { services: keys });
+  const { project } = loaded;
+  const built = builtImageNames(loaded);
   const slots = new Semaphore(PARALLEL_PULLS);
   const pullService = async (key: string, service: Service) => {
     const say = (text: string) => flags.quiet || print(context, escapeLine(`${key}: ${text}`));
@@ -58,7 +56,7 @@ async function pull(context: Context, keys: readonly string[], flags: PullFlags)
     };
     const images = [service, ...(service.pre_start ?? [])]
       .flatMap(({ image }) => image || [])
-      .filter((image) => !built.includes(imageName(image)));
+      .filter((image) => !built.has(imageName(image)));
     if (images.length === 0) return say('skipped: a deploy builds its image');
     if (service.pull_policy === 'never') return say('skipped: its pull_policy is never');
     if (flags.dryRun) return say(`would pull ${images.join(', ')}`);

@@ -6,6 +6,7 @@ import { consoleSize } from '../../container/session.ts';
 import { aliasFlag, refuseFlag } from '../../options/docker-flags.ts';
 import { environment } from '../../options/environment.ts';
 import { collect, toMap } from '../../options/parse.ts';
+import { askYesNo } from '../../options/prompt.ts';
 import type { Context } from '../../output/context.ts';
 import { findStack } from '../../stack/api.ts';
 import { applyActions, fetchMembers, serviceKey } from '../../stack/lifecycle.ts';
@@ -25,6 +26,7 @@ import {
   projectName,
   projectStack,
 } from '../../stack/project.ts';
+import { warnOfUndeployed } from '../../stack/undeployed.ts';
 
 interface RunFlags extends ProcessFlags, ProjectFlags {
   readonly deps: boolean;
@@ -93,7 +95,8 @@ async function run(
     out: { value: context.err },
     isTerminal: { value: false },
   });
-  const { ID, Sidecars = [] } = await prepareService(aside, word, flags);
+  const mayAsk = Boolean(context.input.isTTY) && context.isTerminal && !flags.noTty;
+  const { ID, Sidecars = [] } = await prepareService(aside, word, flags, mayAsk);
   const Sidecar =
     Sidecars.length > 0 ? findMember(await projectStack(context, flags), word)?.Sidecar : undefined;
   await runOneOff(context, ID, {
@@ -118,6 +121,7 @@ async function prepareService(
   context: Context,
   word: string,
   flags: RunFlags,
+  mayAsk: boolean,
 ): Promise<StackMember> {
   const name = await projectName(context, flags);
   let [stack, members] = await Promise.all([findStack(context, name), fetchMembers(context, name)]);
@@ -128,6 +132,11 @@ async function prepareService(
     const { deployOnDemand } = await import('./deploy.ts');
     await deployOnDemand(context, known?.Key ?? word, flags);
     [stack, members] = await Promise.all([findStack(context, name), fetchMembers(context, name)]);
+  } else if (known) {
+    const subject = { stack: name, keys: [known.Key], extent: 'container' } as const;
+    const differs = await warnOfUndeployed(context, flags, subject);
+    if (differs && mayAsk && !(await askYesNo(context, 'Run the deployed version anyway?')))
+      throw new CliError('Nothing was run.');
   }
   const key = serviceKey(stack ?? (await projectStack(context, flags)), word);
   const needed = planActions('start', members, [key], flags.deps);

@@ -84,6 +84,7 @@ export function loadProject(options: LoadOptions, host: Host): LoadedProject {
     project:
       options.allResources || options.skipInterpolation ? project : withoutUnusedResources(project),
     warnings: session.warnings,
+    hasUnsetVariables: session.hasUnsetVariables,
     locate,
     environment: Object.fromEntries(environment),
     directory,

@@ -34,6 +34,7 @@ const REASONS: Readonly<Record<string, string>> = {
 export class Session {
   readonly host: Host;
   readonly budget = new Budget();
+  hasUnsetVariables = false;
   /** By subject, so that each is reported once. */
   readonly #warnings = new Map<string, string>();
   /** A pipe can be read only once, and many services may share an env file. */
@@ -60,8 +61,10 @@ export class Session {
   }
 
   substitution(lookup: Substitution['lookup']): Substitution {
-    const unset = (name: string, at: Position) =>
+    const unset = (name: string, at: Position) => {
+      this.hasUnsetVariables = true;
       this.warn(at, `variable ${name} is not set, and is replaced by an empty string`, name);
+    };
     return { budget: this.budget, lookup, unset, skipsDocuments: this.#skipsInterpolation };
   }
 

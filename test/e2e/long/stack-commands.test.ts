@@ -157,6 +157,26 @@ test('run reaches sidecars on localhost, and a sidecar never runs alone', { skip
   assert.equal(await sh('stack exec proxy cat /cache/index.html'), 'cached');
 });
 
+test('run and restart report the edits that they ignore', { skip }, async (t) => {
+  const warnings = async (script: string) => {
+    const result = await attempt(script);
+    outputOf(result);
+    return result.stderr;
+  };
+  assert.equal(await warnings('WORD=hello stack run db true'), '');
+  assert.match(await warnings('WORD=bye stack run db true'), /db: environment: ~ WORD.*pre_start/s);
+  const terminal = talk(`WORD=bye script -qec 'stack run db true' /dev/null`);
+  await terminal.says(/Run the deployed version anyway/);
+  terminal.send('n\n');
+  assert.equal(await terminal.ended(), 1);
+
+  assert.equal(await warnings('WORD=bye stack restart --dry-run'), '');
+  project.write('key', 'edited\n');
+  t.after(() => project.write('key', 'sesame\n'));
+  assert.match(await warnings('WORD=hello stack restart --dry-run'), /db: secrets: .*key/);
+  assert.equal(await warnings('WORD=hello stack restart --dry-run web'), '');
+});
+
 test('run has a terminal if the caller has one', { skip }, async () => {
   const terminal = talk(
     `script -qec 'stty rows 31 cols 99; stack run db sh -c "stty size; exec sh"' /dev/null`,
