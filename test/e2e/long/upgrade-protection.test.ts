@@ -119,7 +119,8 @@ describe('protected volumes of 0.3.0', { skip }, () => {
     await swarmctl(`node update --availability pause ${SPARE}`);
     for (const [name, script] of Object.entries(WRITERS)) {
       const placement = `--mount src=${name},dst=/data --constraint node.role==worker`;
-      const flags = `--name ${name} ${placement} --stop-signal KILL --update-monitor 100ms`;
+      // Without a hostname, the upgrade would change the idle volume by storing its writer's.
+      const flags = `--name ${name} --hostname ${name} ${placement} --stop-signal KILL --update-monitor 100ms`;
       await swarmctl(`service create ${flags} ${image('busybox')} sh -c`, script);
     }
     await swarmctl(`node update --availability active ${SPARE}`);
