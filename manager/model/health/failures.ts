@@ -3,7 +3,7 @@
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { culpritOf } from '../tasks/reason.ts';
-import { endedByItself, isRunning, stateOf, stateSince } from '../tasks/tasks.ts';
+import { endedByItself, isRunning, lifetime, stateOf, stateSince } from '../tasks/tasks.ts';
 import { CRASH_LOOP_FAILURES, FAILURES_SHOWN_MS, RECOVERING_MS } from '../thresholds.ts';
 
 export interface Failures {
@@ -44,10 +44,6 @@ export function consecutiveFailures(slot: readonly Task[], current: Task): Task[
 /** Whether another restart is unlikely to help. */
 export function keepsFailing(failures: readonly Task[]): boolean {
   return failures.reduce((sum, task) => sum + weightOf(task), 0) >= CRASH_LOOP_FAILURES;
-}
-
-export function lifetime(task: Task): number {
-  return stateSince(task) - (task.meta?.createdAt?.getTime() ?? 0);
 }
 
 /** A retry rarely cures a rejection, and a task that was lost with its host says nothing about the next. */

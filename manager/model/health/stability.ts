@@ -5,9 +5,8 @@ import { isUpdating } from '../releases/facts.ts';
 import { isCompletedTask, looksOneShot } from '../services/completed.ts';
 import { slotKey } from '../services/slots.ts';
 import { isOwnFailure, isStoppedByUser } from '../tasks/reason.ts';
-import { isRunnable, stateSince } from '../tasks/tasks.ts';
+import { isRunnable, lifetime, stateSince } from '../tasks/tasks.ts';
 import { SHORT_RUN_MS, STABLE_MS, STABLE_WHEN_READY_MS } from '../thresholds.ts';
-import { lifetime } from './failures.ts';
 
 /** How long `tasks` must keep running before a command reports success. They include ended ones. */
 export function stablePeriodMs(service: Service, tasks: readonly Task[]): number {

@@ -11,11 +11,10 @@ import {
 } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { lifetime } from '../health/failures.ts';
 import { isJob } from '../specs/modes.ts';
 import { hasSucceeded } from '../tasks/reason.ts';
 import { isExhausted, restartOf } from '../tasks/restart-policy.ts';
-import { byAge } from '../tasks/tasks.ts';
+import { byAge, lifetime } from '../tasks/tasks.ts';
 import { SHORT_RUN_MS } from '../thresholds.ts';
 import { isDirty, isNewRelease } from './dirty.ts';
 import { slotKey } from './slots.ts';

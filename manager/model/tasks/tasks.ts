@@ -72,3 +72,7 @@ export function stopTimeoutMs(task: Task): number {
 export function occupies(task: Task): boolean {
   return mayBeRunning(task) && isRunnable(task);
 }
+
+export function lifetime(task: Task): number {
+  return stateSince(task) - (task.meta?.createdAt?.getTime() ?? 0);
+}

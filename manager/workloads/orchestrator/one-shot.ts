@@ -7,12 +7,11 @@ import {
   type TaskSpec,
 } from '../../../proto/gen/swarm/specs.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
-import { lifetime } from '../../model/health/failures.ts';
 import { looksOneShot } from '../../model/services/completed.ts';
 import { exposureOf } from '../../model/serving.ts';
 import { hasSucceeded, isOwnFailure } from '../../model/tasks/reason.ts';
 import { restartOf } from '../../model/tasks/restart-policy.ts';
-import { endedByItself, isRunnable, stateOf } from '../../model/tasks/tasks.ts';
+import { endedByItself, isRunnable, lifetime, stateOf } from '../../model/tasks/tasks.ts';
 import { RECOVERING_MS } from '../../model/thresholds.ts';
 import type { Plan } from './plan.ts';
 
