@@ -175,7 +175,7 @@ export function* autoscaleViolations(tx: ReadTx, service: Service): Violations {
     yield violation(
       invalid(
         `with autoscale min=0, the anonymous volume at ${lost.target} would be lost whenever the service sleeps`,
-        `Name the volume. If its data is disposable, mount it with volume-label=${VOLUME_POLICY_LABEL}=any.`,
+        `Copy the data to a named volume, and mount that there. If its data is disposable, mount it with volume-label=${VOLUME_POLICY_LABEL}=any.`,
       ),
     );
   }

@@ -52,18 +52,20 @@ export function manyWritersRemedy(service: Service, { name, target }: LocalVolum
     : dataMounts(task.spec).filter((mount) => dataName(mount, task) === name);
   if (mounts.some(isDatabaseMount))
     return 'A database\'s directory must have one writer: "x-writers: many" is for files such as uploads';
+  // A volume under any other name would start empty.
+  const sameVolume = `"name: ${name}", which keeps the first replica's data, and ${MANY_WRITERS}`;
   if (target) {
-    return `Mount a tmpfs there if the data is disposable, or else a named volume with ${MANY_WRITERS}`;
+    return `Mount a volume at ${target} with ${sameVolume}. If the data is disposable, mount a tmpfs instead`;
   }
   const isPerSlot = dataMounts(task.spec).some(
     (mount) =>
       dataName(mount, task) === name && dataName(mount, { ...task, slot: task.slot + 1 }) !== name,
   );
-  if (isPerSlot) return `Give all replicas one volume with ${MANY_WRITERS}`;
+  if (isPerSlot) return `Give all replicas one volume with ${sameVolume}`;
   const source = dataMounts(task.spec).find((mount) => mount.source === name)?.volumeOptions
     ?.labels[SEED_LABEL];
   if (source) return `Write the mount of ${source} in the long syntax, and give it ${MANY_WRITERS}`;
   return isBindName(name)
-    ? `Move the files to a named volume with ${MANY_WRITERS}`
+    ? `Copy the files to a volume (in ${name} on their node: "tar -c . | swarmctl volume import NODE/NAME"), then mount it with "name: NAME" and ${MANY_WRITERS}`
     : `Give the volume ${MANY_WRITERS}`;
 }

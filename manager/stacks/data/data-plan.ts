@@ -39,6 +39,7 @@ import {
   type SurveyedSlot,
   surveyData,
 } from './data-survey.ts';
+import { replacedDataWarnings } from './replaced-data.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];
@@ -63,7 +64,8 @@ export function* planData(
   const before = yield* surveyData(tx, stack);
   const after = draft === tx ? before : yield* surveyData(draft, stack);
   const { max } = CLUSTER_LIMITS.plannedMounts;
-  const warnings = (yield* checkPlacement(before, after)).slice(0, max);
+  const replaced = draft === tx ? [] : yield* replacedDataWarnings(before, after);
+  const warnings = [...replaced, ...(yield* checkPlacement(before, after))].slice(0, max);
   if (before.services.length === 0) warnings.push(...(yield* formerStackWarnings(stack, after)));
   const data = yield* unmountedRows(before, after);
   for (const service of after.services)

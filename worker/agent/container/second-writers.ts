@@ -55,7 +55,7 @@ export class SecondWriters {
       const rival = this.#rivalOf(task, container, isJob);
       if (!rival && hasWaited) report('starting');
       if (!rival) return start();
-      reportWait(report, rival.container, `is a one-off job and writes to ${rival.data}`);
+      reportWait(report, rival.container, `is a one-off job and writes to ${dataName(rival.data)}`);
       await sleep(this.#components.clock, RECHECK_MS, signal);
       signal.throwIfAborted();
     }
@@ -70,9 +70,11 @@ export class SecondWriters {
     });
     if (rival) {
       const mayShare = !isBindName(rival.data) && !isDataServer(commandOf(container));
-      const remedy = mayShare ? `. Or use a named volume with ${MANY_WRITERS}` : '';
+      const remedy = mayShare
+        ? `. Or mount the volume with "name: ${rival.data}" and ${MANY_WRITERS}`
+        : '';
       throw conflict(
-        `the command would start a second writer of ${rival.data}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first${remedy}`,
+        `the command would start a second writer of ${dataName(rival.data)}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first${remedy}`,
       );
     }
     this.#starting.add(container.id);
@@ -96,7 +98,7 @@ export class SecondWriters {
       if (data && isSameCommand(commandOf(container), commandOf(other)))
         return {
           name: task.serviceAnnotations?.name ?? '',
-          data: dataName(data),
+          data,
           container: other,
         };
     }

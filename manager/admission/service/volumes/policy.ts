@@ -84,7 +84,7 @@ function* secondWriterWarnings(tx: ReadTx, service: Service): Iterable<string> {
       (one) => !isPlannedWith(one) && !agrees(one),
     );
     if (!other) continue;
-    yield `Service ${other.spec?.annotations?.name} also writes to ${describeData(name)}. Two writers can corrupt a database: if this service replaces it, remove it. To share it, mount a named volume in both with ${MANY_WRITERS}`;
+    yield `Service ${other.spec?.annotations?.name} also writes to ${describeData(name)}. Two writers can corrupt a database: if this service replaces it, remove it. To share it, ${isBindName(name) ? 'copy the files to a named volume, and mount that' : 'mount it'} in both with ${MANY_WRITERS}`;
   }
 }
 

@@ -31,7 +31,7 @@ import { isHeldBack, LATER } from '../last-resort.ts';
 import type { SlotProblem } from './slot-problem.ts';
 import { slotsOf } from './slot-problems.ts';
 
-const SEPARATE_COPIES = `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, use a named volume with ${MANY_WRITERS}.`;
+const SEPARATE_COPIES = `Copies on different nodes are not synchronized. "swarmctl volume ls --cluster" shows them. To share one, mount it by its name with ${MANY_WRITERS}.`;
 
 /** An error for a slot that should have one copy, and a warning for copies that are separate by design. */
 export function leftDataProblems({ tx, now }: Context, service: Service): SlotProblem[] {

@@ -307,6 +307,42 @@ test('the plan names the setting, or why a routed service stops first', async (t
   );
 });
 
+for (const [kind, source] of Object.entries({ slot: '', templated: 'up{{.Task.Slot}}' })) {
+  test(`the remedy for a ${kind} volume keeps its data, with replicas and after a rollback`, async (t) => {
+    const own = labelled({}, { source });
+    const { bench, plane, nodes, serving } = await deployed(t, routed(own));
+    const { data } = await bench.submit([routed({ ...own, image: 'v2' })], DRY_RUN);
+    const name = /"name: (.*?)"/.exec(data[0]?.note ?? '')?.[1] ?? assert.fail('names no volume');
+    const volumes = () => plane.nodes.flatMap((node) => [...node.volumes.contents.keys()]);
+    assert.deepEqual(volumes(), [name]);
+
+    const shared = routed({ ...labelled(LABELS, { source: name }), replicas: 3 });
+    assert.deepEqual((await bench.submit([shared])).warnings, []);
+    await bench.settle();
+    assert.deepEqual([await bench.state(), serving().length], ['deployed 2', 3]);
+    await bench.rollback();
+    assert.deepEqual([await bench.state(), serving().length], ['rolled-back 3', 1]);
+    assert.deepEqual([volumes(), nodes().length], [[name], 1]);
+  });
+}
+
+test('a deploy warns of an empty volume in place of data, and its remedy brings the data back', async (t) => {
+  const { bench, nodes, serving } = await deployed(t, routed(labelled({}, { source: '' })));
+  const [home] = nodes();
+  const warningsOf = async (source: string) => {
+    const { warnings } = await bench.submit([routed(labelled(LABELS, { source }))]);
+    await bench.settle();
+    return warnings.join();
+  };
+  const warning = await warningsOf('up');
+  const pattern = /\/up gets the new, empty volume up\. .* volume (app_web\.1-\S+) on .*"name: \1"/;
+  const name = pattern.exec(warning)?.[1] ?? assert.fail(`unexpected warning: ${warning}`);
+  assert.equal(await warningsOf('up'), '');
+  assert.match(await warningsOf('renamed'), /empty volume renamed.*"name: up"/);
+  assert.equal(await warningsOf(name), '');
+  assert.deepEqual([await bench.state(), serving()[0]?.nodeId], ['deployed 4', home]);
+});
+
 test('it requires feature level 4 on all nodes', async (t) => {
   const { plane, create } = await deployed(t);
   await plane.store.update((tx) => {
