@@ -15,6 +15,7 @@ import { warnOfHealthCycles } from './service/health-cycles.ts';
 import { convertService } from './service/service.ts';
 import { groupSidecars } from './service/sidecar-groups.ts';
 import { foldSidecars } from './service/sidecars.ts';
+import { warnOfTaskUpstreams } from './service/task-upstreams.ts';
 import type { Conversion, ConvertOptions } from './types.ts';
 import { sortedBy } from './values.ts';
 
@@ -55,6 +56,7 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     Secrets: sortedBy([...stack.secrets.values()], ({ Name }) => Name),
     Configs: sortedBy([...stack.configs.values()], ({ Name }) => Name),
   };
+  warnOfTaskUpstreams(stack, scopes);
   const builds = scopes.flatMap((scope) =>
     scope.service.build && !options.skipsBuilds ? [convertBuild(scope, scope.service.build)] : [],
   );

@@ -25,7 +25,8 @@ export function warnOfHealthCycles(scopes: readonly ServiceScope[]): void {
   }
 }
 
-function namesOf(key: string, { container_name = key, networks = {} }: Service): string[] {
+/** Those that resolve to its VIP. */
+export function namesOf(key: string, { container_name = key, networks = {} }: Service): string[] {
   const aliases = Object.values(networks).flatMap((attachment) => attachment?.aliases ?? []);
   return [key, container_name, ...aliases].map((name) => name.toLowerCase());
 }

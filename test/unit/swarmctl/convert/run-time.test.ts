@@ -76,3 +76,20 @@ test("variables get a warning if they rely on Compose's addresses", () => {
   ])
     assert.equal(warningsOf(variable), '', variable);
 });
+
+test('an upstream that names a task instead of its service gets a warning', () => {
+  const warningsOf = (directive: string, alias = 'other') =>
+    convert(
+      JSON.stringify({
+        services: {
+          proxy: { image: 'a', configs: ['site'] },
+          app: { image: 'a', hostname: 'backend', container_name: alias },
+        },
+        configs: { site: { content: directive } },
+      }),
+    ).warnings.join();
+  for (const directive of ['proxy_pass http://backend:80;', 'server backend;'])
+    assert.match(warningsOf(directive), /names backend.*write app there/);
+  assert.equal(warningsOf('proxy_pass http://app;'), '');
+  assert.equal(warningsOf('fastcgi_pass backend:9000;', 'backend'), '');
+});
