@@ -25,7 +25,7 @@ export function startRefusal(
   if (isLive && sidecarOf(container))
     return refusal('a sidecar starts only with its task; restart the container instead');
   return refusal(
-    `its task has ended or is stopping; for a new task of ${service}, ${remedy(task)}`,
+    `its task has ended or is stopping; if "swarmctl service ps ${service}" lists no successor, ${remedy(task)}`,
   );
 }
 

@@ -84,7 +84,9 @@ export class Mounts {
           at.refuse('only a service of this stack can share volumes: use a named volume') ?? []
         );
       }
-      at.warn(`shares the \`volumes\` of ${lender}, but not those of its image`);
+      at.warn(
+        `shares the \`volumes\` of ${lender}, but not those of its image: mount a named volume there in both services`,
+      );
       return this.#entriesOf(lender)
         .filter(({ volume }) => volume.type !== 'tmpfs')
         .map((one) =>
