@@ -218,7 +218,7 @@ test('pruning removes the container of a finished task, not that of a starting o
   const ofTask = (taskId: string) =>
     engine.create({ Image: 'alpine' }, { name: taskId, task: { taskId } });
   const [{ id }] = [await ofTask('finished'), await ofTask('starting')];
-  await bench.call('POST', '/containers/finished/start');
+  await engine.startContainer(id);
   await bench.call('POST', '/containers/finished/stop');
   const { json } = await bench.call('POST', '/containers/prune');
   assert.deepEqual(json, { ContainersDeleted: [id], SpaceReclaimed: 5 });
