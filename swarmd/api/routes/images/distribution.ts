@@ -5,7 +5,7 @@ import { notFound, notFoundHandler } from '../../http/errors.ts';
 import type { ByWildcard } from '../../http/params.ts';
 import { Query } from '../../http/query.ts';
 import { registryAuth } from '../../http/registry-auth.ts';
-import { inspectOf, lastKnown, ownVersions } from './last-known.ts';
+import { inspectOf, ownVersions } from './own-versions.ts';
 
 /** How clients pin a service's image to its digest. With `local`, the registry is not asked. */
 export const distributionRoutes: RouteGroup = (app, components) => {
@@ -26,8 +26,9 @@ export const distributionRoutes: RouteGroup = (app, components) => {
     }
     const overdue = deferred<never>();
     const asked = images.distribution(name, registryAuth(request), overdue.reject).then(inspectOf);
-    return Promise.race([asked, overdue.promise]).catch(
-      async (error: unknown) => (await lastKnown(components, request, name, error)) ?? asked,
-    );
+    return Promise.race([asked, overdue.promise]).catch(async (error: unknown) => {
+      const { lastKnown } = await import('./last-known.ts');
+      return (await lastKnown(components, request, name, error)) ?? asked;
+    });
   });
 };

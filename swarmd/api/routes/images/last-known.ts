@@ -10,9 +10,8 @@ import { callerOf, clientRequestOf } from '../../access/caller.ts';
 import type { ApiComponents } from '../../components.ts';
 import type { SwarmNodeApi } from '../../node-api.ts';
 import { type PeerImages, type ReportedVersion, rankDigests } from '../../tag-versions.ts';
+import { inspectOf, ownVersions } from './own-versions.ts';
 import { runningVersions } from './running-versions.ts';
-
-type Distribution = Awaited<ReturnType<SwarmNodeApi['engine']['images']['distribution']>>;
 
 const REFUSALS = ['SWM_NOT_FOUND', 'SWM_UNAUTHENTICATED', 'SWM_PERMISSION_DENIED'] as const;
 
@@ -79,25 +78,4 @@ async function firstAvailable(
     };
   }
   return undefined;
-}
-
-export async function ownVersions(node: SwarmNodeApi, tag: string): Promise<TagVersion[]> {
-  return (await node.engine.images.localVersions(tag)).map(({ digest, image, seenAt, source }) => ({
-    Digest: digest,
-    Source: source,
-    SeenAt: seenAt,
-    Image: image && inspectOf(image),
-  }));
-}
-
-export function inspectOf({
-  mediaType,
-  digest,
-  size,
-  platforms,
-}: Distribution): DistributionInspect {
-  return {
-    Descriptor: { mediaType, digest, size },
-    Platforms: platforms.length > 0 ? platforms : null,
-  };
 }
