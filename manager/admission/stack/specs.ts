@@ -85,7 +85,7 @@ export function mergedSpec(
 ): ServiceSpec {
   if (!spec?.task || !current?.task) return withKeptCount(spec as ServiceSpec, undefined);
   // The count may rely on many writers, so it ends with them, also in a rollback.
-  const keepsCount = !replicasOf(current) || !endsManyWriters(current.task, spec.task);
+  const keepsCount = !replicasOf(current) || !endsManyWriters(current, spec);
   const keepsMode = keepsReplicas && keepsCount && current.mode?.$case === spec.mode?.$case;
   const task = { ...spec.task, forceUpdate: current.task.forceUpdate };
   const merged = withKeptCount(

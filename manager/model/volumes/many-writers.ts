@@ -1,10 +1,11 @@
 // Volumes with `x-writers: many`: one pinned copy, which any number of tasks on its node may write.
 
 import { MANY_WRITERS, SEED_LABEL } from '../../../common/data/volume-policy.ts';
-import { cleanPath, isBindName } from '../../../common/data/volume-stamp.ts';
+import { cleanPath, isBindName, slotVolumeName } from '../../../common/data/volume-stamp.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import type { Mount, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
+import type { Mount, ServiceSpec, TaskSpec } from '../../../proto/gen/swarm/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { nameOf } from '../specs/specs.ts';
 import { useOf } from './claims.ts';
 import {
   dataMounts,
@@ -33,8 +34,15 @@ export function manyWriterCopies(tx: ReadTx, volume: string): VolumeClaim[] {
 }
 
 /** Whether `to` still mounts a volume of `from`, but no longer with many writers. */
-export function endsManyWriters(from: TaskSpec | undefined, to: TaskSpec | undefined): boolean {
-  return endedManyWriters(from, to).length > 0;
+export function endsManyWriters(from: ServiceSpec, to: ServiceSpec): boolean {
+  const shared = new Set(manyWriterMounts(to.task).map(({ source }) => source));
+  // A slot volume stays mounted without its name.
+  const isUnnamed = ({ source, target }: Mount) =>
+    !shared.has(source) &&
+    source === slotVolumeName({ service: nameOf(from), slot: 1 }, cleanPath(target));
+  return (
+    manyWriterMounts(from.task).some(isUnnamed) || endedManyWriters(from.task, to.task).length > 0
+  );
 }
 
 export function endedManyWriters(from: TaskSpec | undefined, to: TaskSpec | undefined): Mount[] {

@@ -353,3 +353,13 @@ test('it requires feature level 4 on all nodes', async (t) => {
   });
   await refuses(create('web', MANY), /many writers requires feature level 4/);
 });
+
+test('a file without a count returns to one replica when its slot volume is no longer shared', async (t) => {
+  const first = { ...routed(labelled({}, { source: '' })), keepsReplicas: true };
+  const { bench, plane, serving } = await deployed(t, first);
+  const volumes = () => plane.nodes.flatMap((node) => [...node.volumes.contents.keys()]);
+  const [source = ''] = volumes();
+  await bench.deploy([routed({ ...labelled(LABELS, { source }), replicas: 2 })]);
+  await bench.deploy([first]);
+  assert.deepEqual([serving().length, volumes()], [1, [source]]);
+});
