@@ -10,7 +10,7 @@ export function reportWait(report: Report, { id, name }: Container, conflict: st
   report(`waiting for container ${subject} (${name}), which ${conflict}`, cause);
 }
 
-export function dataName(name: string): string {
+export function dataText(name: string): string {
   return isBindName(name) ? name : `volume ${name}`;
 }
 

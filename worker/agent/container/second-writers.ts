@@ -11,7 +11,7 @@ import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import type { Container, EngineApi } from '../../engine/types.ts';
 import type { Report } from '../controller.ts';
-import { awaitsStart, dataName, reportWait } from './container-wait.ts';
+import { awaitsStart, dataText, reportWait } from './container-wait.ts';
 import { writtenAloneBy, writtenBy } from './slot-volumes.ts';
 
 const RECHECK_MS = 500;
@@ -55,7 +55,7 @@ export class SecondWriters {
       const rival = this.#rivalOf(task, container, isJob);
       if (!rival && hasWaited) report('starting');
       if (!rival) return start();
-      reportWait(report, rival.container, `is a one-off job and writes to ${dataName(rival.data)}`);
+      reportWait(report, rival.container, `is a one-off job and writes to ${dataText(rival.data)}`);
       await sleep(this.#components.clock, RECHECK_MS, signal);
       signal.throwIfAborted();
     }
@@ -74,7 +74,7 @@ export class SecondWriters {
         ? `. Or mount the volume with "name: ${rival.data}" and ${MANY_WRITERS}`
         : '';
       throw conflict(
-        `the command would start a second writer of ${dataName(rival.data)}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first${remedy}`,
+        `the command would start a second writer of ${dataText(rival.data)}, beside ${rival.name}: use "swarmctl stack exec", or stop ${rival.name} first${remedy}`,
       );
     }
     this.#starting.add(container.id);

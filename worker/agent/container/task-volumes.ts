@@ -13,7 +13,7 @@ import { withReason } from '../../engine/failure-reason.ts';
 import type { Container, EngineApi, SlotVolumes } from '../../engine/types.ts';
 import { checkActive } from '../../engine/volume/stamp-rules.ts';
 import { type Report, TemporaryError } from '../controller.ts';
-import { dataName, reportWait } from './container-wait.ts';
+import { dataText, reportWait } from './container-wait.ts';
 import { TaskHostnames } from './hostnames/task-hostnames.ts';
 import {
   ownerOf,
@@ -257,7 +257,7 @@ export class TaskVolumes {
       const rival = engine.list().find(isRival);
       if (!rival) return hasWaited;
       const shared = writtenBy(rival).find((name) => names.includes(name)) ?? '';
-      reportWait(report, rival, `writes to ${dataName(shared)}`);
+      reportWait(report, rival, `writes to ${dataText(shared)}`);
       const limit = deadline(clock, WRITER_RECHECK_MS, signal);
       const changed =
         this.#starting.get(rival.id) ?? engine.wait(rival.id, 'not-running', limit.signal);
