@@ -111,6 +111,16 @@ export interface StackDeployRequest extends StackApplyOptions {
   readonly SkipResponseCheck?: boolean;
   /** Supersede a deploy or rollback that is under way, instead of failing with 409. */
   readonly Force?: boolean;
+  /** With `DryRun`, for admins: also run the scheduler, and return `Unschedulable`. Since 0.5.0. */
+  readonly Schedule?: StackSchedule;
+}
+
+/** What the scheduler assumes in a dry run, beyond the cluster's current state. */
+export interface StackSchedule {
+  /** By service name: the IDs of the nodes that will have its data. */
+  readonly Homes: Readonly<Record<string, readonly string[]>>;
+  /** By node ID: labels that the node will get. */
+  readonly NodeLabels?: Readonly<Record<string, StringMap>>;
 }
 
 /** The body of `POST /stacks/{name}/rollback`, which returns a `StackPlan`. */
@@ -141,6 +151,8 @@ export interface StackPlan {
   readonly Changes: readonly StackChange[];
   /** Absent without writable mounts, below feature level 3, and if the request joined an earlier one. */
   readonly Data?: readonly StackData[];
+  /** The services with a task that fits no node. Absent without `Schedule`, or if the leader predates 0.5.0. */
+  readonly Unschedulable?: readonly { readonly Service: string; readonly Reason: string }[];
   readonly Warnings: readonly string[];
 }
 
