@@ -20,7 +20,10 @@ interface Router {
   readonly others: readonly string[];
 }
 
-export function routeSuggestions({ Name = '', Labels = {} }: ServiceSpec): string[] {
+export function routeSuggestions(
+  { Name = '', Labels = {} }: ServiceSpec,
+  _all: readonly ServiceSpec[] = [],
+): string[] {
   const labels = new Map(Object.entries(Labels).map(([key, value]) => [key.toLowerCase(), value]));
   if (labels.get('traefik.enable') === 'false') return [];
   const routers = [...labels].flatMap(([key, rule]) => {
