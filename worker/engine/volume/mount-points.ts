@@ -15,6 +15,7 @@ import { remoteMountOf } from '../files/volume-source.ts';
 import type { MountPoint, VolumeInfo } from '../types.ts';
 import { type ImageMountInit, prepareImageMount } from './image-mounts.ts';
 import type { MountRequest } from './mounts.ts';
+import { isSocketPath, missingSocketAdvice } from './socket-sources.ts';
 import type { Volumes } from './volumes.ts';
 
 /** A volume that is half filled is never filled again, so a cancelled copy gets time to finish. */
@@ -173,7 +174,9 @@ async function checkBindSource(
 ): Promise<void> {
   const source = volumes.sourceOf(request);
   const options = { remote: remoteMountOf(source, remotes), signal };
-  if (request.createSource) {
+  // A directory in a socket's place would also keep its server from listening there.
+  const isSocket = [request.source, request.target].some(isSocketPath);
+  if (request.createSource && !isSocket) {
     const { stamps } = volumes;
     const name = cleanPath(request.source);
     // An empty directory must not inherit the stamp of the data that was there.
@@ -181,7 +184,11 @@ async function checkBindSource(
     return fsHelper.run('createSource', source, options);
   }
   if (await fsHelper.run('probeSource', source, options)) return;
-  throw invalidMount(`bind source path does not exist: ${source.path}`, ' for type "bind"');
+  const advice = isSocket ? `: ${missingSocketAdvice(request.source)}` : '';
+  throw invalidMount(
+    `bind source path does not exist: ${source.path}${advice}`,
+    ' for type "bind"',
+  );
 }
 
 function invalidMount(why: string, which = ''): SwarmError {

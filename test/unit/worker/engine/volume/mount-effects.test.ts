@@ -34,6 +34,31 @@ describe('mounts as a container sees them', { skip: skipReason }, () => {
     return Object.fromEntries(mounts.map(([, at, , options]) => [at?.slice(3), kept(options)]));
   };
 
+  it('never turn a missing socket into a directory', async () => {
+    const dir = join(lab.dir, 'sockets');
+    await mkdir(dir);
+    const bind = (spec: string) =>
+      create('echo ran', { HostConfig: { Binds: [`${dir}/${spec}`] } });
+    await assert.rejects(bind('docker.sock:/api'), /not exist.*mount \/run\/swarm\/swarmd.sock/);
+    for (const spec of ['db/mysqld.sock:/db', 'system_bus_socket:/bus', 'agent.7:/agent.sock'])
+      await assert.rejects(bind(spec), /start the server of this socket/);
+    const point = {
+      Source: join(dir, 'a.socket'),
+      Target: '/a',
+      BindOptions: { CreateMountpoint: true },
+    };
+    await assert.rejects(
+      create('true', { HostConfig: { Mounts: [{ Type: 'bind', ...point }] } }),
+      /not exist/,
+    );
+    await bind('a.sock.d:/sockets');
+    assert.deepEqual(await readdir(dir), ['a.sock.d']);
+
+    // As 0.4.0 left it: a container that never used the socket must still start.
+    await mkdir(join(dir, 'docker.sock'));
+    assert.match(await outputOf(await bind('docker.sock:/api')), /ran/);
+  });
+
   it('keep the restrictions of their sources', async (t) => {
     const [strict, locked] = [join(lab.dir, 'strict'), join(lab.dir, 'locked')];
     for (const [path, flags] of [
