@@ -142,6 +142,11 @@ export const CLUSTER_LIMITS = {
   stackServices: { subject: 'services of a stack, with their pre-start steps', max: 1_000 },
   stackObjects: { subject: 'networks, secrets or configs of a stack', max: 1_000 },
   stackDependencies: { subject: 'dependencies of all services of a stack', max: 10_000 },
+  scheduleChecks: {
+    subject: 'checks of a task against a node in the scheduling of a dry run',
+    max: 1_000_000,
+    hint: 'Use fewer replicas, and scale up after the deploy.',
+  },
   stackHandovers: {
     subject: 'pairs of services between which one deploy hands over data, or part of a limit',
     max: 10_000,

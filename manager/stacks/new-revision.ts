@@ -9,6 +9,7 @@ import {
 } from '../../common/edge/routes/route.ts';
 import { CLUSTER_LIMITS as LIMITS } from '../../common/limits/cluster.ts';
 import { checkLimit } from '../../common/limits/limit.ts';
+import type { StackSchedule, StackScheduleResult } from '../../proto/gen/swarm/control.ts';
 import {
   StackEntry_Action as Action,
   type SiteAnswer,
@@ -44,6 +45,7 @@ import { type DataPlan, planData } from './data/data-plan.ts';
 import { prunedServices } from './leftovers.ts';
 import { withoutCeiling } from './plan/limits.ts';
 import type { StackPlan } from './plan/plan.ts';
+import { addNodeLabels, schedulePlan } from './plan/schedule.ts';
 import { takenRoutesOf } from './plan/taken-routes.ts';
 import type { PlanContext } from './plan-context.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
@@ -70,6 +72,12 @@ export interface RevisionRequest {
   readonly message?: string;
   /** Of the deploy that an automatic rollback undoes. */
   readonly failures?: readonly StackFailure[];
+  /** For a dry run: the rehearsal also schedules the tasks. */
+  readonly schedule?: StackSchedule;
+}
+
+interface Rehearsal extends DataPlan {
+  readonly schedule?: StackScheduleResult | undefined;
 }
 
 const locks = new WeakMap<Store, Mutex>();
@@ -96,7 +104,7 @@ export function planContext(
 }
 
 /** Makes every write of the plan in a draft, and so throws what the rollout would. */
-export function rehearse(context: StackContext, request: RevisionRequest): Promise<DataPlan> {
+export function rehearse(context: StackContext, request: RevisionRequest): Promise<Rehearsal> {
   return new TimeSlices(context, 'stacks: validate').run(rehearsal(context, request));
 }
 
@@ -184,8 +192,8 @@ export function putStack(
 
 function* rehearsal(
   context: StackContext,
-  { spec, plan, rollbackOf, failures = [] }: RevisionRequest,
-): Steps<DataPlan> {
+  { spec, plan, rollbackOf, failures = [], schedule }: RevisionRequest,
+): Steps<Rehearsal> {
   const planning = planContext(context, nameOf(spec), Boolean(rollbackOf));
   const tx = context.store.draft();
   const { isRollback } = planning;
@@ -199,6 +207,7 @@ function* rehearsal(
     policy: RolloutPolicy.of(spec, plan.content, { isRollback, failedRevisionId: failed?.id }),
   };
   const warnings: string[] = [];
+  if (schedule) yield* addNodeLabels(tx, schedule);
   putStack(context, tx, { spec });
   for (const write of plan.fileWrites) yield writeFile(context, tx, write);
   for (const network of plan.content.networks) yield ensureNetwork(rollout, tx, network);
@@ -235,7 +244,11 @@ function* rehearsal(
   // Only now, because a route may follow the certificate source of a service that is written later.
   warnings.push(...(yield* stackCertificateWarnings(tx, rollout.stack)));
   const dataPlan = yield* planData(planning, tx);
-  return { ...dataPlan, warnings: [...warnings, ...dataPlan.warnings] };
+  return {
+    ...dataPlan,
+    warnings: [...warnings, ...dataPlan.warnings],
+    schedule: schedule && (yield* schedulePlan(tx, plan.content, schedule, planning.now)),
+  };
 }
 
 function* checkPolicies(before: ReadTx, after: ReadTx, stack: string): Steps<void> {

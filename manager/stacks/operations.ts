@@ -84,6 +84,8 @@ export async function deployStack(
       ...(skipsResponseCheck && { skipsResponseCheck }),
       caller: policyCaller(context),
     };
+    if (options?.dryRun && sent.schedule)
+      return submit(context, stack, { spec, plan, schedule: sent.schedule }, options);
     const isCovered = previous !== undefined && (await slices.run(isCoveredBy(plan, previous)));
     if (stack && isUnderWay(stack)) {
       if (sent.force || options?.dryRun)
@@ -235,7 +237,7 @@ async function submit(
       authorizePlan(actor, nameOf(request.spec), request.plan),
     );
   }
-  const { data, warnings: rehearsed } = await rehearse(context, request);
+  const { data, schedule, warnings: rehearsed } = await rehearse(context, request);
   const baseRevision = revisionOf(stack);
   const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
   return {
@@ -244,6 +246,7 @@ async function submit(
     changes: content.changes,
     ...(request.rollbackOf && { rollbackOf: request.rollbackOf }),
     data,
+    ...(schedule && { schedule }),
     warnings: [...warnings, ...rehearsed],
   };
 }

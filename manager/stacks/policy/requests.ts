@@ -36,6 +36,8 @@ export function* authorizeDeploy({ tx, caller }: Actor, request: DeployStackRequ
   const { name, rollbackOnFailure } = request;
   const scope = scopeOf(tx, caller);
   const violations: string[] = [];
+  // The scheduler's reasons name the tasks of other stacks.
+  if (request.schedule) violations.push('Schedule is for admins only');
   for (const subject of subjectsOf(tx, request)) {
     violations.push(...named(subject, judge(scope, subject)));
     yield;

@@ -206,6 +206,7 @@ export const WORKLOAD_FIELDS = {
     [STACK]: stackInUrl,
     $: 'BaseRevision Revision RollbackOf',
     Changes: change,
+    Unschedulable: { $: 'Service', Reason: message },
     Data: { $: 'Service Slots Source Target Outcome Nodes NodeCount', Note: message },
     Warnings: message,
   }),

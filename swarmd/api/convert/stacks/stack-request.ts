@@ -10,6 +10,7 @@ import type {
   DeployStackRequest,
   RollbackStackRequest,
   StackOptions,
+  StackSchedule,
 } from '../../../../proto/gen/swarm/control.ts';
 import type { NetworkSpec, PullOptions } from '../../../../proto/gen/swarm/specs.ts';
 import {
@@ -44,6 +45,8 @@ export function* deployRequestFromApi(
 ): Generator<void, DeployStackRequest, void> {
   const spec = json.object('Spec');
   if (!spec) throw invalid('a deploy requires a Spec');
+  const schedule = json.object('Schedule');
+  if (schedule && !json.boolean('DryRun')) throw invalid('Schedule requires DryRun');
   function* each<T>(
     items: readonly JsonReader[],
     convert: (item: JsonReader) => T,
@@ -87,6 +90,7 @@ export function* deployRequestFromApi(
     force: json.boolean('Force'),
     ...(json.boolean('TakeRoutes') && { takesRoutes: true }),
     ...(json.boolean('SkipResponseCheck') && { skipsResponseCheck: true }),
+    ...(schedule && { schedule: scheduleFromApi(schedule) }),
   };
 }
 
@@ -99,6 +103,14 @@ export function rollbackRequestFromApi(
     options: json && optionsFromApi(json),
     revision: json?.optionalCount('Revision'),
     ...(json?.boolean('RestoreAccess') && { restoresAccess: true }),
+  };
+}
+
+function scheduleFromApi(json: JsonReader): StackSchedule {
+  const [homes, labels] = [json.map('Homes'), json.map('NodeLabels')];
+  return {
+    homes: homes.names.map((service) => ({ service, nodeIds: homes.strings(service) })),
+    nodeLabels: labels.names.map((nodeId) => ({ nodeId, labels: labels.stringMap(nodeId) })),
   };
 }
 

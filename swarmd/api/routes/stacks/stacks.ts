@@ -180,6 +180,12 @@ async function planToApi(
     ...(plan.rollbackOf ? { RollbackOf: plan.rollbackOf } : {}),
     Changes: await changesToApi(components, plan.changes),
     ...(plan.data.length > 0 ? { Data: plan.data.map(stackDataToApi) } : {}),
+    ...(plan.schedule && {
+      Unschedulable: plan.schedule.unschedulable.map(({ service, reason }) => ({
+        Service: service,
+        Reason: reason,
+      })),
+    }),
     Warnings: plan.warnings,
   };
 }

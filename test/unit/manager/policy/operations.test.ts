@@ -164,6 +164,8 @@ test('fixed subnets leave address space for other stacks', async () => {
   const model = { networks: ['10.0.0.0/10', '10.64.0.0/10'].map(specOf) };
   const dryRun = deployOf([service('web', { networks: [] })], { model, options: { dryRun: true } });
   await assert.rejects(control.deployStack(dryRun, DEPLOYER), /25 % of 10.0.0.0\/8/);
+  const scheduled = deployOf([service('web')], { options: { dryRun: true }, schedule: {} });
+  await assert.rejects(control.deployStack(scheduled, DEPLOYER), /Schedule is for admins only/);
   await create('172.28.0.0/16', DEPLOYER);
   await create('10.0.0.0/9');
   await control.createNetwork({ spec: networkSpec('', inStack('app_automatic')) }, DEPLOYER);
