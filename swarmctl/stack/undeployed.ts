@@ -101,10 +101,8 @@ async function dryRun(
 ): Promise<StackPlan> {
   // Imported here, so that a command outside a project does not load the conversion.
   const { prepareStack } = await import('./deploy/prepare.ts');
-  // The project's warnings are for a deploy to print.
-  const silent: Context = Object.create(context, { err: { value: { write: () => undefined } } });
   const plan = (draft: PreparedStack) =>
     postDeploy(context.api, loaded.project.name, { ...draft, DryRun: true });
-  const options = { service, build: false, resolveImage: 'never' } as const;
-  return plan(await prepareStack(silent, loaded, deployed, options, plan));
+  const options = { service, build: false, resolveImage: 'never', isSilent: true } as const;
+  return plan(await prepareStack(context, loaded, deployed, options, plan));
 }

@@ -39,12 +39,19 @@ type Row = readonly [
   summary: string,
 ];
 
+export const MIGRATION_LABELS = {
+  stack: 'swarm.migration.stack',
+  digest: 'swarm.migration.digest',
+} as const;
+
 const FILES = ['secret', 'config'] as const;
 
 const ROWS: readonly Row[] = [
   [PRE_START_LABEL, 'server', ['service', 'container'], 'The service of a pre-start step'],
   [ONE_OFF_LABEL, 'server', ['service', 'container'], 'The service of a one-off job'],
   [SHARED_LABEL, 'admin', [...FILES, 'network', 'volume'], 'The stacks that may use the object'],
+  [MIGRATION_LABELS.stack, 'admin', ['config'], 'The stack of a migration record'],
+  [MIGRATION_LABELS.digest, 'admin', ['config'], 'The SHA-256 of that record'],
   [VERSION_OF_LABEL, 'deployer', FILES, 'The series of a version; only its owner adds to it'],
   [VERSION_LABEL, 'deployer', FILES, 'The number of a version'],
   [CRON_LABELS.schedule, 'deployer', ['service'], 'The cron expression of a job'],

@@ -9,6 +9,7 @@ import { type Context, forEachName } from '../../output/context.ts';
 import { escapeLine } from '../../output/text-output.ts';
 import { explainOldDaemon, findStack, stackPath } from '../../stack/api.ts';
 import { findMember } from '../../stack/members.ts';
+import { removeMigration } from '../../stack/migration-store.ts';
 import {
   addProjectOptions,
   findProjectStack,
@@ -98,15 +99,18 @@ async function down(context: Context, name: string, flags: DownFlags): Promise<v
   }
   if (doomed.length > 0 && context.input.isTTY) await confirm(context, flags);
   if (stack || doomed.length === 0) await removeStack(context, name, flags);
+  let isDataLeft = false;
   while (doomed.length > 0) {
     const query = { name: doomed.splice(0, LIMITS.volumes.max).map(({ Name }) => Name) };
     const cluster = await context.api.ofCluster();
     for (const one of await cluster.delete<VolumeOutcome[]>(stackPath(name, 'volumes'), query)) {
       const copy = `${one.Name} on ${one.Node}`;
       say(one.Error ? `Failed to delete ${copy}: ${one.Error}` : `Deleted ${copy}`);
-      if (one.Error) context.exit.code = 1;
+      if (one.Error) isDataLeft = true;
     }
   }
+  if (isDataLeft) context.exit.code = 1;
+  else if (flags.volumes) await removeMigration(context.api, name);
 }
 
 /** Once the services are gone, only the file tells that a volume which the stack created is now external. */

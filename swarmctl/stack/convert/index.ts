@@ -6,6 +6,7 @@ import type { LoadedProject, Project } from '../../compose/project.ts';
 import { convertBuild } from './builds.ts';
 import { checkKeys, checkTopLevelKeys } from './check-keys.ts';
 import { addDeclaredFiles } from './files.ts';
+import { withMigratedBinds } from './migrated/binds.ts';
 import { Mounts } from './mounts/mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
@@ -26,7 +27,7 @@ export type * from './types.ts';
 export function convertProject(loaded: LoadedProject, options: ConvertOptions): Conversion {
   const { project } = loaded;
   const report = new Report((path) => loaded.locate(path));
-  const stack: StackScope = {
+  const stack = withMigratedBinds({
     ...options,
     loaded,
     project,
@@ -34,13 +35,13 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     secrets: new Map(),
     configs: new Map(),
     deferred: new Set(),
-  };
+  });
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
   checkTopLevelKeys(stack);
   addDeclaredFiles(stack, 'secrets');
   addDeclaredFiles(stack, 'configs');
-  const scopes = sortedBy(Object.entries(project.services), ([key]) => key).map(([key, service]) =>
-    serviceScope(stack, key, service),
+  const scopes = sortedBy(Object.entries(stack.project.services), ([key]) => key).map(
+    ([key, service]) => serviceScope(stack, key, service),
   );
   checkNames(scopes);
   warnOfHealthCycles(scopes);

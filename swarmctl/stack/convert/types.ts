@@ -1,6 +1,8 @@
 import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
 import type { StackSpec } from '../../../common/api/stacks/stack.ts';
+import type { BindCopy, MigrationRecord } from '../../../common/stacks/migration-record.ts';
 import type { FileAccess } from '../../base/disk-files.ts';
+import type { Mount } from '../../compose/project.ts';
 import type { AdditionalContext, BuildSecret } from '../../images/build-sources.ts';
 
 export interface ConvertOptions {
@@ -11,6 +13,8 @@ export interface ConvertOptions {
   readonly volumes?: ReadonlySet<string>;
   /** `build` is neither checked nor converted. */
   readonly skipsBuilds?: boolean;
+  /** What `cluster migrate` adapted in this stack. */
+  readonly migration?: MigrationRecord | undefined;
   /** Some node cannot seed volumes. */
   readonly hasOlderNodes?: boolean;
   /** The names of the services whose tasks this deploy replaces in any case. */
@@ -47,3 +51,6 @@ export interface ServiceBuild {
   /** The query of `POST /build` except `dockerfile`. `t` starts with `image`. */
   readonly query: Readonly<Record<string, string | number | string[] | undefined>>;
 }
+
+/** With `copy`, `source` is the path that a migration copied. */
+export type MigratedMount = Mount & { readonly copy?: BindCopy };

@@ -1,6 +1,9 @@
 import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
 import type { StackPlan, StackSpec } from '../../../common/api/stacks/stack.ts';
 import { imageOf, type PinnedImage } from '../../../common/docker/images/pin.ts';
+import type { MigrationRecord } from '../../../common/stacks/migration-record.ts';
+import { pendingRefusal } from '../../../common/stacks/stored-migration.ts';
+import { CliError } from '../../base/cli-error.ts';
 import type { LoadedProject } from '../../compose/project.ts';
 import type { Context } from '../../output/context.ts';
 import { imageName } from '../../service/pin-image.ts';
@@ -9,11 +12,18 @@ import { type BuildFlags, planStackBuilds } from '../builds/stack-builds.ts';
 import { type Conversion, convertProject, diskFiles } from '../convert/index.ts';
 import { serviceName } from '../convert/scope.ts';
 import { unfoldSidecars } from '../convert/service/sidecars.ts';
+import { readMigration } from '../migration-store.ts';
 import { seedingOptions, withDeferredVolumes } from './seeding.ts';
 
 export interface PrepareOptions extends PinOptions, BuildFlags {
   /** The keys of the services to deploy; empty for all. */
   readonly service: readonly string[];
+  /** Applies in place of the stored record. */
+  readonly migration?: MigrationRecord;
+  /** By service key. These are neither built nor looked up. */
+  readonly images?: ReadonlyMap<string, PinnedImage>;
+  /** Prints no warnings. */
+  readonly isSilent?: boolean;
 }
 
 export interface PreparedStack {
@@ -38,6 +48,7 @@ export async function prepareStack(
   const inputs = {
     files: diskFiles,
     deployed,
+    migration: options.migration ?? (await finishedMigration(context, loaded.project.name)),
     skipsBuilds: options.build === false,
     ...(await seedingOptions(context, loaded)),
   };
@@ -53,11 +64,16 @@ export async function prepareStack(
     .filter(({ external }) => external)
     .map(({ name }) => name);
   const current = new Map(
-    [...keys].map((key) => [key, imageOf(deployed.get(specs.get(key)?.Name ?? ''))]),
+    [...keys]
+      .filter((key) => !options.images?.has(key))
+      .map((key) => [key, imageOf(deployed.get(specs.get(key)?.Name ?? ''))]),
   );
   const { images, run } = await planStackBuilds(context, { ...loaded, builds }, current, options);
 
-  const pins = new ImagePins(context, deployed, options);
+  const output: Context = options.isSilent
+    ? Object.create(context, { err: { value: { write: () => undefined } } })
+    : context;
+  const pins = new ImagePins(output, deployed, options);
   const writtenName = (key: string) => imageName(imageOf(specs.get(key))?.image ?? '');
   const isPartial = options.service.length > 0 && options.build !== false;
   const builtEarlier = isPartial ? unselectedBuilds(loaded, keys, deployed) : [];
@@ -68,7 +84,7 @@ export async function prepareStack(
     for (const [key, image] of images) shared.set(writtenName(key), image);
     const pinned = await Promise.all(
       selected.map((service) => {
-        const own = images.get(service.Key);
+        const own = options.images?.get(service.Key) ?? images.get(service.Key);
         const isShadowed = own && shared.get(writtenName(service.Key)) !== own;
         const built = isShadowed ? new Map(shared).set(writtenName(service.Key), own) : shared;
         return pins.pin(service, built);
@@ -91,12 +107,21 @@ export async function prepareStack(
     async (stack) => validate(await assemble(stack)),
   );
   for (const warning of [...loaded.warnings, ...final.warnings])
-    context.err.write(`WARNING: ${warning}\n`);
+    output.err.write(`WARNING: ${warning}\n`);
   const draft = await assemble(final.spec);
   if (!run) return draft;
   await validate(draft);
   await run();
   return assemble(final.spec);
+}
+
+async function finishedMigration(
+  { api }: Context,
+  stack: string,
+): Promise<MigrationRecord | undefined> {
+  const record = await readMigration(api, stack);
+  if (record?.pending) throw new CliError(pendingRefusal(stack, record.pending));
+  return record;
 }
 
 /** The deployed images of the services with `build` that are not in `keys`, by `imageName`. */

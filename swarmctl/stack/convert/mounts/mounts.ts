@@ -5,6 +5,7 @@ import {
   isTmpfsOption,
   tmpfsOptionPairs,
 } from '../../../../common/docker/containers/tmpfs-options.ts';
+import { copyMount } from '../../../../common/stacks/migrated-mounts.ts';
 import type * as Compose from '../../../compose/project.ts';
 import { BIND_RECURSION } from '../../../options/mount.ts';
 import { EXTENSION, optionsOf } from '../extensions.ts';
@@ -121,6 +122,12 @@ export class Mounts {
         return { mounts: [compact({ ...common, TmpfsOptions })] };
       }
       case 'bind':
+        if (volume.copy) {
+          const { source = '', target, read_only: readOnly, copy } = volume;
+          return {
+            mounts: [copyMount(this.#stack.project.name, { source, target, readOnly }, copy)],
+          };
+        }
         if (volume.relative) {
           if (!isBoundAlready(scope, volume))
             return convertLocalBind(

@@ -14,10 +14,11 @@ import type * as Compose from '../../../compose/project.ts';
 import { POLICY_KEYS, type VolumePolicies } from '../../../compose/volume-policies.ts';
 import type { Report } from '../report.ts';
 import type { ServiceScope, StackScope } from '../scope.ts';
+import type { MigratedMount } from '../types.ts';
 
 /** An entry of `volumes`. Its `owner` is another service if `volumes_from` has copied it. */
 export interface Entry {
-  readonly volume: Compose.Mount;
+  readonly volume: MigratedMount;
   readonly owner: string;
   readonly report: Report;
 }

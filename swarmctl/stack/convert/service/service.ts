@@ -10,6 +10,7 @@ import {
 } from '../../../../common/api/stacks/stack.ts';
 import { compact } from '../../../../common/base/compact.ts';
 import { hasSchedule } from '../../../../common/formats/cron/labels.ts';
+import { withMigratedPlacement } from '../../../../common/stacks/migrated-placement.ts';
 import {
   literalLabels,
   ON_CONTAINER,
@@ -73,7 +74,7 @@ export function convertService(
     .attempt(() => checkRebalanceLabel(Labels[REBALANCE_LABEL], Boolean(Mode.Replicated)));
   const container = convertContainer(scope, normalizedImage(image, report), containerLabels);
   const { logging } = service;
-  const spec: ServiceSpec = {
+  const written: ServiceSpec = {
     Name: name,
     Labels,
     Mode,
@@ -87,6 +88,7 @@ export function convertService(
     }),
     EndpointSpec: convertEndpoint(scope),
   };
+  const spec = withMigratedPlacement(written, stack.migration);
   return compact({
     Key: key,
     Spec: keepEquivalents({ ...spec, ...convertUpdates(scope, spec) }, scope.deployed),

@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  type BindCopy,
+  filesDigest,
+  type MigratedBind,
+  type MigrationRecord,
+} from '../../../../common/stacks/migration-record.ts';
+import type { Conversion } from '../../../../swarmctl/stack/convert/index.ts';
+import { convert, convertWeb, memoryFiles, specOf } from './fixture.ts';
+
+const env = { HOME: '/home/me', PWD: '/app' };
+const digestOf = (name: string, text: string) => filesDigest(new Map([[name, Buffer.from(text)]]));
+const recordOf = (...binds: MigratedBind[]): MigrationRecord => ({
+  origin: 'old',
+  binds,
+  services: [],
+});
+
+function copied(source: string, target: string, copy: Partial<BindCopy> = {}): MigratedBind {
+  const to = {
+    volume: `copy-${target.slice(1)}`,
+    root: source,
+    isFile: false,
+    isWritten: true,
+    ...copy,
+  };
+  return { service: 'app_web', source, target, to };
+}
+
+function mounts(conversion: Conversion, key = 'web'): string[] {
+  return (specOf(conversion, key).TaskTemplate.ContainerSpec?.Mounts ?? []).map(
+    ({ Type, Source = Type, Target, ReadOnly, VolumeOptions }) =>
+      [Source, VolumeOptions?.Subpath, Target, ReadOnly && 'ro'].filter(Boolean).join(' '),
+  );
+}
+
+const DATA = copied('/srv/wiki/data', '/data');
+
+for (const [written, source] of [
+  ['./data', '/srv/wiki/data'],
+  ['../data', '/srv/data'],
+  ['.', '/srv/wiki'],
+  ['$PWD/data', '/srv/wiki/data'],
+  ['$PWD', '/srv/wiki'],
+  ['~/data', '/root/data'],
+  ['$HOME/data', '/root/data'],
+  ['/mnt/data/', '/mnt/data'],
+] as const) {
+  test(`a migrated bind of ${written} keeps its volume in another directory`, () => {
+    for (const directory of [undefined, '/srv/wiki']) {
+      const migration = { ...recordOf(copied(source, '/data')), directory };
+      const result = convertWeb(`volumes: ["${written}:/data"]`, { migration, env });
+      assert.deepEqual([mounts(result), result.warnings], [['copy-data /data'], []]);
+    }
+  });
+}
+
+test('another source ends the adaptation', () => {
+  for (const source of ['./other', '/mnt/data']) {
+    const result = convertWeb(`volumes: ["${source}:/data"]`, { migration: recordOf(DATA), env });
+    assert.doesNotMatch(`${mounts(result)}`, /copy-data/);
+  }
+});
+
+test('renamed and new services find the data, also inside it and around it', () => {
+  const result = convert(
+    `services:
+      wiki: { image: a, volumes: ["./data:/data"] }
+      images: { image: a, volumes: ["./data/img:/img:ro"] }
+      backup: { image: a, volumes: [".:/all:ro"] }`,
+    { migration: recordOf(DATA), tree: { README: 'a', 'data/huge': 'x'.repeat(3e6) } },
+  );
+  assert.deepEqual(mounts(result, 'wiki'), ['copy-data /data']);
+  assert.deepEqual(mounts(result, 'images'), ['copy-data img /img ro']);
+  assert.deepEqual(mounts(result, 'backup'), ['tmpfs /all', 'copy-data /all/data ro']);
+});
+
+test('unreadable local data is no obstacle', () => {
+  const list = () => {
+    throw Object.assign(new Error('EACCES'), { syscall: 'scandir' });
+  };
+  const files = { ...memoryFiles({ 'data/a': 'a' }), list };
+  const result = convertWeb('volumes: ["./data:/data"]', { migration: recordOf(DATA), files });
+  assert.deepEqual([mounts(result), result.warnings], [['copy-data /data'], []]);
+});
+
+test('an edited file reaches the tasks only through a read-only bind', () => {
+  const migration = recordOf(
+    copied('/srv/wiki/a.conf', '/conf', { isFile: true, digest: digestOf('a.conf', 'old') }),
+  );
+  const run = (mode: string, text: string) =>
+    convertWeb(`volumes: ["./a.conf:/conf:${mode}"]`, { migration, tree: { 'a.conf': text } });
+  assert.deepEqual(mounts(run('ro', 'old')), ['copy-conf a.conf /conf ro']);
+  assert.deepEqual(run('rw', 'old').warnings, []);
+  assert.deepEqual(mounts(run('rw', 'new')), ['copy-conf a.conf /conf']);
+  assert.match(
+    `${run('rw', 'new').warnings}`,
+    /add :ro .* "swarmctl stack cp -p app \.\/a.conf web:\/conf"/,
+  );
+  const edited = run('ro', 'new');
+  assert.deepEqual([mounts(edited), edited.container.Configs?.[0]?.File?.Name], [[], '/conf']);
+  const deployed = new Map([['app_web', edited.web]]);
+  assert.throws(
+    () => convertWeb('volumes: ["./a.conf:/conf:ro"]', { migration, deployed }),
+    /does not exist/,
+  );
+});
+
+test('host paths and sockets stay mapped', () => {
+  const migration = recordOf(
+    { ...DATA, to: { hostPath: DATA.source } },
+    {
+      ...DATA,
+      source: '/var/run/docker.sock',
+      target: '/s',
+      to: { hostPath: '/run/swarm/swarmd.sock' },
+    },
+  );
+  const result = convertWeb('volumes: ["./data:/data", "./data/a:/a", "/var/run/docker.sock:/s"]', {
+    migration,
+  });
+  assert.deepEqual(mounts(result), [
+    '/srv/wiki/data /data',
+    '/srv/wiki/data/a /a',
+    '/run/swarm/swarmd.sock /s',
+  ]);
+});
+
+test('placement is adapted until the file decides it', () => {
+  const constraints = [['node.hostname != old', 'node.hostname!=new']] as const;
+  const migration = {
+    ...recordOf(DATA),
+    services: [{ name: 'app_web', constraints, pins: ['node.id==n1'], anonymous: ['/db'] }],
+  };
+  const run = (constraint: string, policy = '') =>
+    convertWeb(
+      `volumes: [{ type: bind, source: ./data, target: /data, ${policy} }], deploy: { placement: { constraints: [${constraint}] } }`,
+      { migration },
+    );
+  const placed = (...args: Parameters<typeof run>) =>
+    run(...args).web.TaskTemplate.Placement?.Constraints;
+  assert.deepEqual(mounts(run('')), ['copy-data /data', 'volume /db']);
+  assert.deepEqual(placed('node.hostname != old'), ['node.hostname!=new', 'node.id==n1']);
+  assert.deepEqual(placed('node.hostname==other'), ['node.hostname==other']);
+  assert.equal(placed('', 'x-writers: many'), undefined);
+  const [mount] = run('', 'x-backup: { target: vault }').container.Mounts ?? [];
+  assert.ok(Object.values(mount?.VolumeOptions?.Labels ?? {}).includes('vault'));
+});
