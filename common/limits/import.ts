@@ -18,5 +18,11 @@ export const IMPORT_LIMITS = {
     max: 300,
     unit: 'seconds',
   },
+  pulls: { subject: 'nodes that pull the image of a Compose service before its cutover', max: 5 },
+  portRelease: {
+    subject: 'time for the cluster to free a port that a Compose container needs back',
+    max: 60,
+    unit: 'seconds',
+  },
   listed: { subject: 'names in one line of the plan; the others are counted', max: 20 },
 } as const satisfies LimitTable;

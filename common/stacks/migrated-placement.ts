@@ -36,10 +36,10 @@ export function withMigratedPlacement(
   const isPinned =
     !written.some((one) => NAMES_NODE.test(one)) &&
     declared.some((mount) => needsPin(mount, record));
-  const Constraints = [
-    ...written,
-    ...(isPinned ? pins.filter((pin) => !written.includes(pin)) : []),
-  ];
+  // Any constraint of the user's own ends those of the whole stack.
+  const ofStack = written.length === 0 ? (record.pins ?? []) : [];
+  const extra = [...new Set([...ofStack, ...(isPinned ? pins : [])])];
+  const Constraints = [...written, ...extra.filter((pin) => !written.includes(pin))];
   const TaskTemplate = {
     ...spec.TaskTemplate,
     ...(added.length > 0 && { ContainerSpec: { ...container, Mounts } }),

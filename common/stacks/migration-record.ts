@@ -9,6 +9,8 @@ export interface MigrationRecord {
   readonly pending?: string | undefined;
   /** The project's directory at the source. Docker Swarm does not record it. */
   readonly directory?: string | undefined;
+  /** Constraints for all services, also later ones, while the stack relies on one node's engine socket. */
+  readonly pins?: readonly string[] | undefined;
   readonly binds: readonly MigratedBind[];
   readonly services: readonly MigratedService[];
 }

@@ -40,6 +40,7 @@ const MIGRATION_FORMAT = new StoredFormat({
     origin: string,
     pending: optional(string),
     directory: optional(string),
+    pins: optional(listOf(string)),
     binds: listOf(object<MigratedBind>({ service: string, target: string, source: string, to })),
     services: listOf(
       object<MigratedService>({

@@ -1,4 +1,5 @@
 // What an import knows about both swarms. Surveys fill it, and the planner reads nothing else.
+
 import type { VolumeStatus } from '../../../common/api/data/cluster-volumes.ts';
 import type {
   ClusterInfo,
@@ -8,11 +9,13 @@ import type {
   ServiceObject,
   TaskObject,
 } from '../../../common/api/docker/objects.ts';
+import type { MigrationRecord } from '../../../common/stacks/migration-record.ts';
+import { isWithin } from '../../base/platform/paths.ts';
 
 export type StringMap = Readonly<Record<string, string>>;
 export type FileKind = 'secret' | 'config';
 
-/** All state of an import is in these labels, so any machine can resume it. */
+/** These labels and the stacks' records are all state of an import, so any machine can resume it. */
 export const LABELS = {
   /** At the target: the ID of the source swarm or secret; `SWARM/NODE/NAME` for a volume. */
   origin: 'swarmctl.import.origin',
@@ -22,6 +25,16 @@ export const LABELS = {
   stopped: 'swarmctl.import.stopped',
   /** On a source mount that gives a restarted service its anonymous volume back. */
   anonymous: 'swarmctl.import.anonymous',
+  /** On a copy: the name that the import gave it. */
+  name: 'swarmctl.import.name',
+  /** On the copy of a host path that omits directories. */
+  partial: 'swarmctl.import.partial',
+  /** On a final copy: the `stopMark` of each writer. */
+  writers: 'swarmctl.import.writers',
+  /** On the copy of a small host path: its `filesDigest`. */
+  files: 'swarmctl.import.files',
+  /** On a service outside a stack: its `releaseDigest` at the source. */
+  release: 'swarmctl.import.release',
   helper: 'swarmctl.import.helper',
 } as const;
 
@@ -41,7 +54,8 @@ export interface Volume {
   readonly Driver: string;
   readonly Labels?: StringMap | null;
   readonly Options?: StringMap | null;
-  readonly Status?: Pick<VolumeStatus, 'Users'>;
+  readonly Mountpoint?: string;
+  readonly Status?: Pick<VolumeStatus, 'Users'> & Partial<Pick<VolumeStatus, 'State'>>;
 }
 
 export interface Container {
@@ -54,6 +68,8 @@ export interface Container {
     | readonly {
         readonly Type: string;
         readonly Name?: string;
+        readonly Source?: string;
+        readonly Propagation?: string;
         readonly Destination: string;
         readonly RW: boolean;
       }[]
@@ -76,6 +92,16 @@ export interface SourceImage {
   readonly architecture: string;
   readonly volumes: readonly string[];
   readonly repoDigests: readonly string[];
+  readonly env?: readonly string[] | undefined;
+}
+
+/** What is at a bind mount's source. */
+export interface HostPath {
+  /** `other` is missing, a socket or a device. */
+  readonly kind: 'directory' | 'file' | 'other';
+  readonly digest?: string | undefined;
+  /** The Compose project on this machine has the same files, so its deploy brings them. */
+  readonly isInProject?: boolean | undefined;
 }
 
 export interface Source extends SwarmObjects {
@@ -89,12 +115,18 @@ export interface Source extends SwarmObjects {
   readonly unreachable: ReadonlyMap<string, string>;
   /** By service name. */
   readonly images: ReadonlyMap<string, SourceImage>;
+  /** By `placeKey`. A path that has not been read yet counts as a directory. */
+  readonly paths?: ReadonlyMap<string, HostPath>;
+  /** Set if this swarm stands for a Compose project. */
+  readonly project?: { readonly name: string; readonly directory: string | undefined };
 }
 
 export interface Target extends SwarmObjects {
   readonly volumes: readonly (Volume & { readonly nodeId: string })[];
   /** By service name: the reference under which the target can pull the source's image. */
   readonly pullable: ReadonlyMap<string, string>;
+  /** By stack: those that came from this source. */
+  readonly records: ReadonlyMap<string, MigrationRecord>;
 }
 
 /** The flags that shape the plan. */
@@ -119,11 +151,28 @@ export function nodeName({ nodes }: Pick<SwarmObjects, 'nodes'>, id: string): st
 export const isActive = ({ State }: Container): boolean =>
   ['running', 'paused', 'restarting'].includes(State);
 
-export const serviceIdOf = ({ Labels }: Container): string | undefined =>
-  Labels?.['com.docker.swarm.service.id'];
+export const SERVICE_ID_LABEL = 'com.docker.swarm.service.id';
+export const ANONYMOUS_NAME = /^[0-9a-f]{64}$/;
 
-export function writesTo(container: Container, volume: string): boolean {
+export const serviceIdOf = ({ Labels }: Container): string | undefined =>
+  Labels?.[SERVICE_ID_LABEL];
+
+/** `name` is that of a volume, or a host path. */
+export const placeKey = ({
+  nodeId,
+  name,
+}: {
+  readonly nodeId: string;
+  readonly name: string;
+}): string => `${nodeId}/${name}`;
+
+/** `data` is the name of a volume, or a host path. */
+export function writesTo(container: Container, data: string): boolean {
   return (
-    isActive(container) && (container.Mounts ?? []).some(({ Name, RW }) => RW && Name === volume)
+    isActive(container) &&
+    !container.Labels?.[LABELS.helper] &&
+    (container.Mounts ?? []).some(
+      ({ Name, Source = '', RW }) => RW && isWithin(Name || Source, data),
+    )
   );
 }

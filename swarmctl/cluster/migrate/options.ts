@@ -10,7 +10,7 @@ export function migrateOptions(): { from: Option; others: Option[] } {
     new Option(flags, help).argParser(parse).default([]);
   const from = new Option(
     '--from <host>',
-    'a manager of the Docker Swarm: ssh://, unix:// or tcp://',
+    'a manager of the Docker Swarm, or the machine of a Compose project: ssh://, unix:// or tcp://',
   );
   const others = [
     list('--stack <name>', 'migrate only this stack'),
@@ -22,14 +22,14 @@ export function migrateOptions(): { from: Option; others: Option[] } {
       '--stop-source',
       'stop the services that write data at the source, for the final copy',
     ),
-    new Option('--no-start', 'copy everything, but create no service yet'),
+    new Option('--no-start', 'create no service yet; without --stop-source, this is a rehearsal'),
     list('--node <old=new>', "the node that gets a source node's labels and data", collectPair),
     list('--source-node <name=host>', 'the address of another source node', collectPair),
     new Option('--source-certs <dir>', 'ca.pem, cert.pem and key.pem for a tcp:// source'),
     list('--volume <node/name>', 'copy this source volume, which no task uses'),
     list(
       '--use-existing <name>',
-      'use the secret, config, network, volume or host path that the target has',
+      'use the secret, config, network, service, volume or host path that the target has',
     ),
     list('--skip-data <service:path>', 'start the service without the data of this mount'),
     new Option('--with-registry-auth', 'send your registry credentials to the nodes'),

@@ -1,35 +1,36 @@
 // `swarmctl cluster migrate --from`: survey, plan, confirm, and apply one batch at a time.
+
 import { errorMessage } from '../../../common/base/errors.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { ApiError } from '../../client/client.ts';
 import { confirm } from '../../options/prompt.ts';
 import type { Context } from '../../output/context.ts';
 import { applyBatch } from './apply/batch.ts';
+import { removeHelperImages, removeHelpers } from './apply/cleanup.ts';
 import { createNetworks, labelNodes } from './apply/objects.ts';
-import { validateServices } from './apply/services.ts';
 import { removeRehearsalCopies } from './apply/volumes.ts';
+import { goBack } from './back/run.ts';
+import { type HostPath, placeKey } from './model.ts';
+import { openSession } from './open-session.ts';
 import type { Batch, Writer } from './plan/batch.ts';
-import { planLines, wayBackLines } from './plan/lines.ts';
-import { hasWork, type Plan, planImport, selectServices } from './plan/plan.ts';
-import { type MigrateFlags, type Session, say } from './session.ts';
-import { connectManager, connectNodes } from './source/connect.ts';
+import { planLines } from './plan/lines.ts';
+import { hasWork, type Plan, planImport } from './plan/plan.ts';
+import { commandFor, engineOf, type MigrateFlags, type Session, say } from './session.ts';
 import { NodeFiles } from './source/files.ts';
-import { removeHelperServices } from './source/secrets.ts';
-import { findPullable, readObjects, surveySource, surveyTarget } from './survey.ts';
+
+const REHEARSED =
+  'rehearsed, not started: the source still writes, so no data was kept here. For the cutover, use --stop-source, without --no-start';
 
 const isPossible = ({ blockers }: Batch) => blockers.size === 0;
 
 export async function migrateSwarm(context: Context, flags: MigrateFlags): Promise<void> {
   const session = await openSession(context, flags);
-  const plan = planImport(session.source, session.target, flags);
-  for (const batch of plan.batches.filter(isPossible)) {
-    await validateServices(session, batch.services, batch).catch((error: unknown) => {
-      if (!(error instanceof ApiError)) throw error;
-      batch.blockers.add(
-        `${error.message.replace(/\s+/g, ' ').replace(/\.$/, '')}. Resolve that, or add --exclude SERVICE.`,
-      );
-    });
-  }
+  await (flags.back ? goBack(session) : moveIn(session));
+}
+
+async function moveIn(session: Session): Promise<void> {
+  const { context, flags } = session;
+  const plan = await checkedPlan(session).finally(() => removeHelperImages(session));
   say(
     session,
     `Import from ${session.manager.host} into ${context.api.host}`,
@@ -48,6 +49,8 @@ export async function migrateSwarm(context: Context, flags: MigrateFlags): Promi
   else {
     if (possible.some(hasWork) || plan.nodes.some(({ labels }) => Object.keys(labels).length > 0))
       await confirm(context, flags);
+    // An interrupted rehearsal's copies would take the disk space of this run's.
+    await removeRehearsalCopies(session);
     await labelNodes(session, plan.nodes);
     // Fixed subnets come first, so that none is allocated to another network.
     await createNetworks(
@@ -62,35 +65,49 @@ export async function migrateSwarm(context: Context, flags: MigrateFlags): Promi
     say(
       session,
       '',
-      'The way back: stop these services here, copy back any data written since, and run on the old manager:',
-      ...wayBackLines([...stopped]),
+      'The way back, with the data that is written here:',
+      `  ${commandFor(
+        session,
+        [...stopped].map(({ workload }) => workload),
+        '--back',
+      )}`,
     );
 }
 
-async function openSession(context: Context, flags: MigrateFlags): Promise<Session> {
-  const cluster = await context.api.ofCluster();
-  const target = await surveyTarget(context, cluster);
-  const manager = await connectManager(flags);
-  const objects = await readObjects(manager.api);
-  if (objects.cluster.ID === target.cluster.ID)
-    throw new CliError(
-      `${flags.from} is the swarm that this command imports into: give --from a manager of the Docker Swarm`,
-    );
-  const missing = selectServices(objects, flags).filter(
-    ({ Spec }) => !target.services.some((one) => one.Spec.Name === Spec.Name),
-  );
-  const engines = await connectNodes(manager, objects.nodes, flags);
-  const source = await surveySource(manager.api, objects, engines);
-  const pullable = await findPullable(context, source, missing, flags);
-  return {
-    context,
-    flags,
-    cluster,
-    source,
-    manager: manager.api,
-    engines: engines.reached,
-    target: { ...target, pullable },
-  };
+async function checkedPlan(session: Session): Promise<Plan> {
+  const plan = await planWithHostPaths(session);
+  for (const batch of plan.batches.filter((one) => isPossible(one) && one.services.length > 0)) {
+    await session.deployer.check(session, batch, plan).catch((error: unknown) => {
+      if (!(error instanceof ApiError || error instanceof CliError)) throw error;
+      batch.blockers.add(
+        `${error.message.replace(/\s+/g, ' ').replace(/\.$/, '')}. To leave a service out, add --exclude SERVICE.`,
+      );
+    });
+  }
+  return plan;
+}
+
+/** Reads the host paths that the plan would copy, and plans again. */
+async function planWithHostPaths(session: Session): Promise<Plan> {
+  const { source, target, flags, deployer } = session;
+  const paths = new Map<string, HostPath>();
+  for (;;) {
+    const plan = planImport({ ...source, paths }, target, flags);
+    const unread = plan.batches
+      .flatMap(({ copies }) => copies)
+      .flatMap(({ from, bind }) => (bind && !paths.has(placeKey(from)) ? { from, bind } : []));
+    if (unread.length === 0) return plan;
+    // What a path hides depends on the kinds of the paths below it.
+    const innermost = unread.filter(({ bind }) => bind.hidden.length === 0);
+    for (const { from, bind } of innermost.length > 0 ? innermost : unread) {
+      const found = await new NodeFiles(engineOf(session, from.nodeId).api).describe(
+        from.name,
+        bind.hidden,
+      );
+      const isInProject = found.digest !== undefined && found.digest === deployer.digestOf?.(bind);
+      paths.set(placeKey(from), { ...found, isInProject });
+    }
+  }
 }
 
 /** Returns a line for each batch. */
@@ -109,27 +126,19 @@ async function applyBatches(session: Session, plan: Plan, stopped: Set<Writer>):
       hasFailedCutover ||= isCutover;
       return `failed: ${errorMessage(error).trim().replace(/\s+/g, ' ')}`;
     }
-    if (batch.isRehearsal)
-      return 'rehearsed, not started: the source still writes, so no data was kept here. For the final copy, repeat with --stop-source';
-    return flags.start || batch.services.length === 0
-      ? undefined
-      : 'not started: repeat without --no-start';
+    return batch.isRehearsal && flags.start ? REHEARSED : undefined;
   };
   const results: string[] = [];
   for (const batch of plan.batches) {
     const shortfall = await shortfallOf(batch);
     if (shortfall) context.exit.code = 1;
-    const success = hasWork(batch) || batch.present.length > 0 ? 'imported' : 'left out';
-    results.push(`${batch.title}: ${shortfall ?? success}`);
+    results.push(`${batch.title}: ${shortfall ?? successOf(batch, flags)}`);
   }
   return results;
 }
 
-async function removeHelpers(session: Session): Promise<void> {
-  const warn = (error: unknown) =>
-    say(session, `WARNING: temporary helpers remain until the next run: ${errorMessage(error)}`);
-  const apis = [session.cluster, ...[...session.engines.values()].map(({ api }) => api)];
-  await Promise.all(apis.map((api) => new NodeFiles(api).removeHelpers().catch(warn)));
-  await removeHelperServices(session).catch(warn);
-  await removeRehearsalCopies(session).catch(warn);
+function successOf(batch: Batch, { start }: MigrateFlags): string {
+  if (batch.isRehearsal) return REHEARSED;
+  if (!start && batch.services.length > 0) return 'not started: repeat without --no-start';
+  return hasWork(batch) || batch.present.length > 0 ? 'imported' : 'left out';
 }

@@ -42,7 +42,10 @@ interface ImageInspect {
   readonly Id: string;
   readonly Architecture: string;
   readonly RepoDigests: readonly string[] | null;
-  readonly Config: { readonly Volumes?: object | null } | null;
+  readonly Config: {
+    readonly Volumes?: object | null;
+    readonly Env?: readonly string[] | null;
+  } | null;
 }
 
 export async function readObjects(api: ApiClient): Promise<SwarmObjects> {
@@ -74,14 +77,16 @@ export async function readObjects(api: ApiClient): Promise<SwarmObjects> {
   };
 }
 
+/** `known` take the place of the engine's own entries for these containers. */
 export async function surveySource(
-  manager: ApiClient,
   objects: SwarmObjects,
+  tasks: readonly TaskObject[],
   { reached, unreachable }: Engines,
+  known: readonly Container[] = [],
 ): Promise<Source> {
-  const tasks = await manager.get<TaskObject[]>('/tasks');
   const contents = [...reached].map(async ([id, { api }]) => {
-    const containers = await api.get<Container[]>('/containers/json', { all: 1 });
+    const all = await api.get<Container[]>('/containers/json', { all: 1 });
+    const containers = all.map((one) => known.find(({ Id }) => Id === one.Id) ?? one);
     const { Volumes } = await api.get<{ Volumes: Volume[] | null }>('/volumes');
     return [id, { containers, volumes: Volumes ?? [] }] as const;
   });
@@ -98,7 +103,7 @@ export async function surveySource(
 export async function surveyTarget(
   context: Context,
   cluster: ApiClient,
-): Promise<Omit<Target, 'pullable'>> {
+): Promise<Omit<Target, 'pullable' | 'records'>> {
   if (!(await isAdmin(context))) throw new CliError('importing a swarm requires the role admin');
   const objects = await readObjects(context.api);
   const old = objects.nodes.filter(
@@ -188,6 +193,7 @@ async function findImage(
       architecture,
       volumes: Object.keys(Config?.Volumes ?? {}),
       repoDigests: RepoDigests ?? [],
+      env: Config?.Env ?? [],
     };
   }
   return undefined;

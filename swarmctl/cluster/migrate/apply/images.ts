@@ -1,10 +1,13 @@
 // Brings images to the target before any writer stops, so that they add nothing to the downtime.
+
 import { withImage } from '../../../../common/docker/images/pin.ts';
 import { splitReference } from '../../../../common/docker/images/reference.ts';
+import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
 import { ignoreNotFound } from '../../../client/client.ts';
 import { showProgress } from '../../../output/json-progress.ts';
 import { authHeaders, resolveImage } from '../../../service/pin-image.ts';
 import type { SourceImage } from '../model.ts';
+import { isSchedulable } from '../plan/nodes.ts';
 import type { ServicePlan } from '../plan/services.ts';
 import { shouldServe } from '../plan/workloads.ts';
 import { engineOf, type Session, say } from '../session.ts';
@@ -15,10 +18,18 @@ export async function provideImage(session: Session, plan: ServicePlan): Promise
   const { spec, copiedImage, homes, workload } = plan;
   const reference = spec.TaskTemplate.ContainerSpec?.Image ?? '';
   if (!copiedImage) {
-    if (homes.length === 0 || !shouldServe(workload)) return plan;
+    // A Compose project stops as a whole, so every pull would add to its downtime.
+    const nodes =
+      homes.length === 0 && session.source.project
+        ? session.target.nodes
+            .filter(isSchedulable)
+            .slice(0, IMPORT_LIMITS.pulls.max)
+            .map(({ ID }) => ID)
+        : homes;
+    if (nodes.length === 0 || !shouldServe(workload)) return plan;
     say(session, `Pulling the image of ${workload.name}`);
     const headers = await authHeaders(context, spec, flags);
-    for (const id of homes) {
+    for (const id of nodes) {
       const query = { fromImage: reference, constraint: `node==${id}` };
       await showProgress(
         await cluster.stream('POST', '/images/create', { query, headers }),

@@ -1,43 +1,63 @@
-// Validates, creates and checks the services of a batch.
-import {
-  STACK_LABEL,
-  type StackDeployRequest,
-  type StackPlan,
-  type StackService,
+// Validates, creates and checks the services of a Docker Swarm.
+
+import type {
+  StackDeployRequest,
+  StackPlan,
+  StackService,
 } from '../../../../common/api/stacks/stack.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { authHeaders } from '../../../service/pin-image.ts';
 import { stackPath } from '../../../stack/api.ts';
 import { followPlan } from '../../../stack/deploy/apply.ts';
-import { type FileObject, LABELS } from '../model.ts';
-import { isImportedStack, type ObjectPlan } from '../plan/objects.ts';
+import type { FileObject } from '../model.ts';
+import type { Batch } from '../plan/batch.ts';
+import type { ObjectPlan } from '../plan/objects.ts';
+import type { Plan } from '../plan/plan.ts';
 import type { ServicePlan } from '../plan/services.ts';
-import { type Session, say } from '../session.ts';
+import { type Deployer, type Session, say } from '../session.ts';
+import { provideImage } from './images.ts';
 import { fileIds } from './objects.ts';
+import { rehearseDeploy } from './placement.ts';
 import { requireServing } from './serving.ts';
 
 /** Only a stack has a dry run, so lone services are validated as one. */
 const VALIDATION_STACK = 'swarmctl-import';
 const NO_OBJECTS: ObjectPlan = { networks: [], secret: [], config: [] };
-const MARKER_PREFIX_LENGTH = 55;
 
 const byStack = (services: readonly ServicePlan[]) =>
   groupBy(services, ({ workload }) => workload.stack ?? '');
 
+export const specDeployer: Deployer = {
+  check: (session, batch, { nodes }) => validateServices(session, batch, batch, nodes),
+  async prepare(session, batch) {
+    const services: ServicePlan[] = [];
+    for (const service of batch.services) services.push(await provideImage(session, service));
+    await validateServices(session, { ...batch, services }, NO_OBJECTS);
+    return () => startServices(session, services);
+  },
+};
+
 /** Has the target's managers check the services, as if `missing` existed. Throws their refusal. */
-export async function validateServices(
+async function validateServices(
   session: Session,
-  services: readonly ServicePlan[],
-  missing = NO_OBJECTS,
+  { services, outdated }: Batch,
+  missing: ObjectPlan,
+  nodes?: Plan['nodes'],
 ): Promise<void> {
   for (const [stack, members] of byStack(services)) {
-    const body = { ...(await deployRequest(session, members, missing)), DryRun: true };
-    const { Changes } = await session.context.api.post<StackPlan>(
-      stackPath(stack || VALIDATION_STACK, 'deploy'),
-      { body },
+    const request = await deployRequest(session, members, missing);
+    const { Changes } = await rehearseDeploy(
+      session,
+      stack || VALIDATION_STACK,
+      request,
+      members,
+      nodes,
     );
-    const other = Changes.find(({ Kind, Action }) => Kind === 'service' && Action !== 'create');
+    const other = Changes.find(
+      ({ Kind, Action, Name }) =>
+        Kind === 'service' && Action !== 'create' && !outdated.includes(Name),
+    );
     if (other)
       throw new CliError(
         `service ${other.Name} has been created here since the plan was made: repeat the command`,
@@ -46,10 +66,7 @@ export async function validateServices(
 }
 
 /** Creates all services before it waits for any, since they may need each other. */
-export async function startServices(
-  session: Session,
-  services: readonly ServicePlan[],
-): Promise<void> {
+async function startServices(session: Session, services: readonly ServicePlan[]): Promise<void> {
   const { context } = session;
   const deploy = async (stack: string, members: readonly ServicePlan[]) =>
     context.api.post<StackPlan>(stackPath(stack, 'deploy'), {
@@ -58,7 +75,6 @@ export async function startServices(
   for (const [stack, members] of byStack(services)) {
     say(session, ...members.map(({ workload }) => `Starting ${workload.name}`));
     if (stack) {
-      await markStack(session, stack);
       const { Warnings } = await deploy(stack, members);
       say(session, ...Warnings.map((text) => `WARNING: ${text}`));
     } else for (const member of members) await createService(session, member);
@@ -105,17 +121,6 @@ async function deployRequest(
     },
     Only: Services.map(({ Key }) => Key),
   };
-}
-
-async function markStack(session: Session, stack: string): Promise<void> {
-  if (isImportedStack(session, stack)) return;
-  const { ID } = session.source.cluster;
-  const body = {
-    Name: `${stack.slice(0, MARKER_PREFIX_LENGTH)}_imported`,
-    Labels: { [STACK_LABEL]: stack, [LABELS.origin]: ID },
-    Data: btoa(`Tells "swarmctl cluster migrate" that this stack came from the swarm ${ID}.\n`),
-  };
-  await session.context.api.post('/configs/create', { body });
 }
 
 async function createService(session: Session, { spec }: ServicePlan): Promise<void> {

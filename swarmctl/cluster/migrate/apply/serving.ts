@@ -3,15 +3,20 @@ import { CliError } from '../../../base/cli-error.ts';
 import { poll } from '../../../client/poll.ts';
 import { describeCause, OutcomeFollower } from '../../../service/progress/outcome.ts';
 import { printServingWarnings } from '../../../service/progress/serving.ts';
+import { specAtTarget } from '../plan/objects.ts';
 import { shouldServe, type Workload } from '../plan/workloads.ts';
 import type { Session } from '../session.ts';
 
 /** Docker's stacks have no start order, so a service may fail for as long as another is starting. */
 export async function requireServing(
-  { context }: Session,
+  { context, target }: Session,
   workloads: readonly Workload[],
 ): Promise<void> {
-  const names = workloads.filter(shouldServe).map(({ name }) => name);
+  const isSidecar = (one: Workload) =>
+    specAtTarget({ target }, one) && !target.services.some(({ Spec }) => Spec.Name === one.name);
+  const names = workloads
+    .filter((one) => shouldServe(one) && !isSidecar(one))
+    .map(({ name }) => name);
   if (names.length === 0) return;
   const deadline = performance.now() + IMPORT_LIMITS.start.max * 1000;
   const follower = new OutcomeFollower(context.api, { release: true, since: 'now' });

@@ -4,57 +4,83 @@ import { json } from 'node:stream/consumers';
 import type { RestoredVolume } from '../../../../common/api/data/volume-restore.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import { withoutPolicyLabels } from '../../../../common/data/backups/policy-labels.ts';
-import { humanSize } from '../../../../common/formats/units.ts';
+import { labelsHeader, WRITER_NAMES_XATTR } from '../../../../common/data/volume-archive.ts';
+import { XATTR_PREFIX } from '../../../../common/formats/tar/format.ts';
+import { paxHeader } from '../../../../common/formats/tar/writer.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { ApiError, ignoreNotFound } from '../../../client/client.ts';
-import { LABELS, type Volume } from '../model.ts';
+import { LABELS, placeKey, type Volume } from '../model.ts';
+import type { Batch } from '../plan/batch.ts';
 import type { DataPlan, Location, VolumeCopy } from '../plan/data-plan.ts';
+import { unique } from '../plan/scope.ts';
+import { stopMark } from '../plan/stopping.ts';
 import { isUsed } from '../plan/volumes.ts';
 import { engineOf, type Session, say } from '../session.ts';
 import { NodeFiles, TEMPORARY, TEMPORARY_FILTER } from '../source/files.ts';
+import { withTransfer } from './transfer.ts';
 
-const PROGRESS_MS = 10_000;
+export const volumeAt = (at: Location): string => `/volumes/${placeKey(at)}`;
 
-const referenceOf = ({ nodeId, name }: Location) => `${nodeId}/${name}`;
-const pathOf = (at: Location) => `/volumes/${referenceOf(at)}`;
+type Copies = DataPlan & Pick<Batch, 'writers' | 'isRehearsal'>;
 
 /** Does all that can be done while the writers run. Returns the function that copies the data. */
-export async function prepareData(session: Session, plan: DataPlan): Promise<() => Promise<void>> {
+export async function prepareData(session: Session, plan: Copies): Promise<() => Promise<void>> {
   const { cluster } = session;
-  const create = (to: Location, fields: object) =>
-    cluster.post('/volumes/create', { body: { Name: referenceOf(to), ...fields } });
   for (const bind of plan.binds) await checkBind(session, bind);
   for (const at of plan.obsolete) {
-    if (isUsed(await cluster.get<Volume>(pathOf(at)))) throw changed(at);
-    await cluster.delete(pathOf(at));
+    if (isUsed(await cluster.get<Volume>(volumeAt(at)))) throw changed(at);
+    await cluster.delete(volumeAt(at));
   }
-  for (const { to, volume } of plan.definitions)
-    await create(to, {
+  for (const { to, volume } of plan.definitions) {
+    const body = {
+      Name: placeKey(to),
       Labels: withoutPolicyLabels(volume.Labels ?? {}),
       DriverOpts: volume.Options,
-    });
+    };
+    await cluster.post('/volumes/create', { body });
+  }
   const steps: (() => Promise<void>)[] = [];
   for (const copy of plan.copies.filter(({ action }) => action !== 'keep')) {
-    const open = await new NodeFiles(engineOf(session, copy.from.nodeId).api).openVolume(
-      copy.from.name,
+    const { from, bind } = copy;
+    const files = new NodeFiles(engineOf(session, from.nodeId).api);
+    const open = await files.open(from.name, { isFile: bind?.copy.isFile, hidden: bind?.hidden });
+    steps.push(async () =>
+      plan.isRehearsal
+        ? upload(session, rehearsalOf(copy), open)
+        : copyUnlessCurrent(session, await withFinalLabels(session, plan, copy, files), open),
     );
-    // Docker stores a mount's labels with the volume. Here, policies stay with the service.
-    await create(copy.to, { Labels: withoutPolicyLabels(copy.labels) });
-    steps.push(() => copyVolume(session, copy, open));
   }
   return async () => {
     for (const step of steps) await step();
   };
 }
 
-/** Copies into temporary volumes: under its real name, a deploy would serve the stale copy. */
-export function rehearsalOf(plan: DataPlan): DataPlan {
-  const copies = plan.copies.map((copy) => ({
+/** Copies into a temporary volume: under its real name, a deploy would serve the stale copy. */
+function rehearsalOf(copy: VolumeCopy): VolumeCopy {
+  return {
     ...copy,
     to: { ...copy.to, name: `swarmctl-import-rehearsal-${randomUUID()}` },
     labels: TEMPORARY,
-  }));
-  return { ...plan, copies };
+  };
+}
+
+/** Adds what tells a later run whether the source still has the same data. */
+async function withFinalLabels(
+  { control }: Session,
+  { writers }: Copies,
+  copy: VolumeCopy,
+  files: NodeFiles,
+): Promise<VolumeCopy> {
+  const marks: string[] = [];
+  for (const id of unique([...writers.map(({ workload }) => workload.service.ID), ...copy.writers]))
+    marks.push(stopMark((await control.inspect(id)).service));
+  const digest = copy.bind && (await files.describe(copy.from.name, copy.bind.hidden)).digest;
+  const labels = {
+    ...copy.labels,
+    ...(marks.length > 0 && { [LABELS.writers]: marks.sort().join() }),
+    ...(digest && { [LABELS.files]: digest }),
+  };
+  return { ...copy, labels };
 }
 
 /** Also those of an interrupted run. */
@@ -69,10 +95,10 @@ export async function removeStaleCopies(session: Session, { copies }: DataPlan):
   const { cluster } = session;
   for (const { to, labels } of copies.filter(({ action }) => action === 'replace')) {
     try {
-      const volume = await cluster.get<Volume>(pathOf(to)).catch(ignoreNotFound);
+      const volume = await cluster.get<Volume>(volumeAt(to)).catch(ignoreNotFound);
       if (!volume || volume.Labels?.[LABELS.origin] !== labels[LABELS.origin]) continue;
       if (isUsed(volume)) throw new CliError('a task has used it');
-      await cluster.delete(pathOf(to));
+      await cluster.delete(volumeAt(to));
     } catch (error) {
       say(
         session,
@@ -85,58 +111,68 @@ export async function removeStaleCopies(session: Session, { copies }: DataPlan):
 /** Throws if a service runs, but not with the data that was copied for it. */
 export async function requireServed({ cluster }: Session, { copies }: DataPlan): Promise<void> {
   for (const { to } of copies.filter(({ isServed }) => isServed)) {
-    if (!isUsed(await cluster.get<Volume>(pathOf(to))))
+    if (!isUsed(await cluster.get<Volume>(volumeAt(to))))
       throw new CliError(
         `no task has started with volume ${to.text}: see "swarmctl volume ls --cluster"`,
       );
   }
 }
 
-/** The node stages the archive and swaps it in, so an interrupted copy changes nothing. */
-async function copyVolume(
+async function copyUnlessCurrent(
   session: Session,
-  { from, to, labels, action }: VolumeCopy,
+  copy: VolumeCopy,
+  open: () => Promise<Readable>,
+): Promise<void> {
+  const { to, labels, action } = copy;
+  const present = await session.cluster.get<Volume>(volumeAt(to)).catch(ignoreNotFound);
+  if (present) {
+    const hasSame = (label: string) => present.Labels?.[label] === labels[label];
+    if (!hasSame(LABELS.origin)) throw changed(to);
+    if (labels[LABELS.writers] && hasSame(LABELS.writers) && hasSame(LABELS.files))
+      return say(
+        session,
+        `Reusing volume ${to.text}: its writers have stayed stopped since the copy`,
+      );
+    if (action === 'replace') {
+      if (isUsed(present)) throw changed(to);
+      await session.cluster.delete(volumeAt(to));
+    }
+  }
+  await upload(session, copy, open);
+}
+
+/** The node stages the archive, so the volume exists only once it is complete. */
+async function upload(
+  session: Session,
+  { from, to, labels, action, hostnames }: VolumeCopy,
   open: () => Promise<Readable>,
 ): Promise<void> {
   const { cluster } = session;
-  const force = action === 'replace';
-  const requireReplaceable = async () => {
-    const present = await cluster.get<Volume>(pathOf(to));
-    if (present.Labels?.[LABELS.origin] !== labels[LABELS.origin] || (force && isUsed(present)))
+  async function* archive(tar: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    // Docker stores a mount's labels with the volume. Here, policies stay with the service.
+    yield labelsHeader(withoutPolicyLabels(labels));
+    // The record applies to the first entry, the volume's root.
+    if (hostnames.length > 0)
+      yield paxHeader('x', [[XATTR_PREFIX + WRITER_NAMES_XATTR, hostnames.join(' ')]]);
+    yield* tar;
+    // A deploy may have created the volume during a long upload, whose end commits the copy.
+    if (action === 'replace' && (await cluster.get(volumeAt(to)).catch(ignoreNotFound)))
       throw changed(to);
-  };
-  await requireReplaceable();
-  say(session, `Copying volume ${to.text}`);
-  const began = performance.now();
-  const tar = await open();
-  let bytes = 0;
-  async function* counted(): AsyncGenerator<Buffer> {
-    for await (const chunk of tar) {
-      bytes += chunk.length;
-      yield chunk;
-    }
-    // A task may have come and gone during a long upload, whose end commits the copy.
-    await requireReplaceable();
   }
-  const report = () =>
-    say(session, `  ${humanSize(bytes)} in ${((performance.now() - began) / 1000).toFixed(1)} s`);
-  const timer = setInterval(report, PROGRESS_MS);
+  say(session, `Copying volume ${to.text}`);
   try {
-    const response = await cluster.upload('PUT', '/volume-archive', Readable.from(counted()), {
-      volume: referenceOf(to),
-      force,
+    await withTransfer(session, await open(), async (tar) => {
+      const response = await cluster.upload('PUT', '/volume-archive', Readable.from(archive(tar)), {
+        volume: placeKey(to),
+      });
+      const [warning] = ((await json(response)) as RestoredVolume).Warnings;
+      if (warning) throw new CliError(warning);
     });
-    const [warning] = ((await json(response)) as RestoredVolume).Warnings;
-    if (warning) throw new CliError(warning);
-    report();
   } catch (error) {
-    if (!force && error instanceof ApiError && error.status === 409)
+    if (action === 'fill' && error instanceof ApiError && error.status === 409)
       say(session, '  skipped: it has files already; remove it to copy it again');
     else
-      throw new CliError(`cannot copy volume ${from.text} to ${to.text}: ${errorMessage(error)}`);
-  } finally {
-    clearInterval(timer);
-    tar.destroy();
+      throw new CliError(`cannot copy ${from.text} to volume ${to.text}: ${errorMessage(error)}`);
   }
 }
 

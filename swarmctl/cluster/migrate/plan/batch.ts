@@ -1,7 +1,11 @@
 // A batch is a stack or a lone service, together with those that share its data.
+
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { cleanPath } from '../../../../common/data/names.ts';
+import type { MigrationRecord } from '../../../../common/stacks/migration-record.ts';
+import type { SwarmObjects } from '../model.ts';
 import type { DataPlan } from './data-plan.ts';
-import { type DataUse, dataKey, isWriting } from './data-uses.ts';
+import { type DataUse, dataKey, isWriting, type Member } from './data-uses.ts';
 import {
   attachmentsOf,
   isImported,
@@ -10,18 +14,14 @@ import {
   planObjects,
   referencesOf,
 } from './objects.ts';
+import { planRecords } from './record.ts';
+import { isOutdated } from './releases.ts';
 import { listed, type Scope, unique } from './scope.ts';
 import { planService, type ServicePlan } from './services.ts';
 import { type WayBack, wayBack } from './stopping.ts';
 import { routeSuggestions } from './traefik.ts';
 import { planData, requireImportedData } from './volumes.ts';
 import { isLeftOut, shouldServe, type Workload } from './workloads.ts';
-
-/** A workload with its data, and the remarks from finding that. */
-export interface Member extends Pick<Scope, 'blockers' | 'notes'> {
-  readonly workload: Workload;
-  readonly uses: readonly DataUse[];
-}
 
 export interface Writer {
   readonly workload: Workload;
@@ -31,6 +31,12 @@ export interface Writer {
 export interface Batch extends ObjectPlan, DataPlan, Pick<Scope, 'blockers' | 'notes'> {
   readonly title: string;
   readonly services: readonly ServicePlan[];
+  /** The data of those services. */
+  readonly uses: readonly DataUse[];
+  /** By stack. */
+  readonly records: ReadonlyMap<string, MigrationRecord>;
+  /** The names of the `services` that replace an earlier run's release. */
+  readonly outdated: readonly string[];
   /** Services that an earlier run imported. They are only checked. */
   readonly present: readonly Workload[];
   /** Running at the source, or stopped there by an earlier run. */
@@ -39,8 +45,12 @@ export interface Batch extends ObjectPlan, DataPlan, Pick<Scope, 'blockers' | 'n
   readonly isRehearsal: boolean;
 }
 
-const unitOf = ({ stack, name }: Workload): string =>
+export const unitOf = ({ stack, name }: Workload): string =>
   stack ? `stack ${stack}` : `service ${name}`;
+
+export function namesOf(items: readonly { readonly workload: Workload }[]): string {
+  return listed(items.map(({ workload }) => workload.name));
+}
 
 export function batchesOf(members: readonly Member[]): Member[][] {
   let batches: { keys: Set<string>; members: Member[] }[] = [];
@@ -65,10 +75,13 @@ export function planBatch(
   unselected: readonly Member[],
 ): Batch {
   const { source, choices, blockers, notes } = scope;
-  const present = members.filter(({ workload }) => isPresent(scope, workload));
+  const mustStop = (member: Member) => isLiveWriter(scope, member);
+  const imported = members.filter(({ workload }) => isPresent(scope, workload));
+  const outdated = imported.filter((one) => !mustStop(one) && isOutdated(scope, one.workload));
+  const present = imported.filter((one) => !outdated.includes(one));
   // The volumes of a finished job come along once, with the rest of its stack.
   const pending = members.filter(
-    (one) => !present.includes(one) && !(isLeftOut(one.workload) && present.length > 0),
+    (one) => !present.includes(one) && !(isLeftOut(one.workload) && imported.length > 0),
   );
   for (const member of pending) {
     for (const text of member.blockers) blockers.add(text);
@@ -78,21 +91,30 @@ export function planBatch(
     isLeftOut(workload) ? [] : (planService(scope, workload, uses) ?? []),
   );
   for (const { workload } of members) {
-    if (isLeftOut(workload))
+    if (isLeftOut(workload) && !source.project)
       notes.add(
         `job ${workload.name} has ended, and is left out so that it does not run again. Creating or deploying it here runs it.`,
       );
-    for (const text of routeSuggestions(workload.spec)) notes.add(text);
+    for (const text of routeSuggestions(
+      workload.spec,
+      source.services.map(({ Spec }) => Spec),
+    ))
+      notes.add(text);
   }
-  for (const { workload } of present.filter(isLiveWriter)) {
+  for (const { workload } of present.filter(mustStop)) {
     blockers.add(
       `${workload.name} was imported, but also runs at the source, so their data diverges. Stop it there; or, to import it again, remove ${unitOf(workload)} and its volumes here.`,
     );
   }
   for (const { uses } of present) requireImportedData(scope, uses);
   checkNeighbours(scope, pending, unselected);
+  const uses = pending.flatMap((member) => member.uses);
+  const records = planRecords(scope, members, pending, services);
+  noteRemoved(scope, records);
+  // The host may still change the files of a read-only bind.
+  const copiesLiveBind = uses.some(({ bind, workload }) => bind && workload.state === 'live');
   const writers = members
-    .filter((member) => isLiveWriter(member) || member.workload.state === 'stopped')
+    .filter((member) => mustStop(member) || member.workload.state === 'stopped')
     .map(({ workload, uses }) => ({ workload, wayBack: wayBack(source, workload, uses) }));
   return {
     title: unique(members.map(({ workload }) => unitOf(workload))).join(' and '),
@@ -106,16 +128,38 @@ export function planBatch(
       pending.map(({ workload }) => workload),
     ),
     services,
+    uses,
+    records,
+    outdated: outdated.map(({ workload }) => workload.name),
     present: present.map(({ workload }) => workload),
     writers,
-    isRehearsal: !choices.stopSource && pending.some(isLiveWriter),
+    isRehearsal: !choices.stopSource && (copiesLiveBind || pending.some(mustStop)),
     blockers,
     notes,
   };
 }
 
-function isLiveWriter({ workload, uses }: Member): boolean {
-  return workload.state === 'live' && uses.some(isWriting);
+/**
+ * A Compose project stops as a whole, which frees its ports. So does a reader of part of a written
+ * directory: it would not see the files that come back.
+ */
+function isLiveWriter({ source }: Scope, { workload, uses }: Member): boolean {
+  const readsPart = ({ bind, mount, name }: DataUse) =>
+    bind && cleanPath(mount.Source ?? '') !== name;
+  return (
+    workload.state === 'live' &&
+    (Boolean(source.project) || uses.some(isWriting) || uses.some(readsPart))
+  );
+}
+
+function noteRemoved({ source, target, notes }: Scope, records: Batch['records']): void {
+  for (const { name } of [...records.values()].flatMap(({ services }) => services)) {
+    const isIn = ({ services }: SwarmObjects) => services.some(({ Spec }) => Spec.Name === name);
+    if (isIn(target) && !isIn(source))
+      notes.add(
+        `${name} is no longer at the source, but still runs here: deploy with --prune to remove it.`,
+      );
+  }
 }
 
 function isPresent(scope: Scope, workload: Workload): boolean {

@@ -1,4 +1,5 @@
 import { nodeName, type StringMap, type Volume } from '../model.ts';
+import type { CopiedBind } from './data-uses.ts';
 import type { Scope } from './scope.ts';
 
 export interface Location {
@@ -12,10 +13,15 @@ export interface VolumeCopy {
   readonly from: Location;
   readonly to: Location;
   readonly labels: StringMap;
-  /** `replace` overwrites an earlier copy, `fill` only an empty volume, and `keep` nothing. */
+  /** `replace` supersedes an outdated copy, `fill` only an empty volume, and `keep` nothing. */
   readonly action: 'replace' | 'fill' | 'keep';
   /** A task must have started with it for the import to succeed. */
   readonly isServed: boolean;
+  readonly bind?: CopiedBind | undefined;
+  /** The source IDs of the services that can write to it. */
+  readonly writers: readonly string[];
+  /** The `inheritedName` of each of their replicas. */
+  readonly hostnames: readonly string[];
 }
 
 export interface DataPlan {
@@ -24,7 +30,7 @@ export interface DataPlan {
   readonly definitions: { readonly to: Location; readonly volume: Volume }[];
   /** Host paths that the user has provided. */
   readonly binds: { readonly from: Location; readonly to: Location }[];
-  /** Unused rehearsal copies on nodes that the plan no longer chooses. */
+  /** Unused copies that the plan no longer has a place for. */
   readonly obsolete: Location[];
 }
 

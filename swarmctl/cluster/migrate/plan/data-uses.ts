@@ -6,10 +6,11 @@ import { groupBy } from '../../../../common/base/group-by.ts';
 import { shellWord } from '../../../../common/base/text.ts';
 import { bindName, cleanPath } from '../../../../common/data/names.ts';
 import { hasRemoteOptions } from '../../../../common/data/volume-policy.ts';
+import type { BindCopy } from '../../../../common/stacks/migration-record.ts';
 import { expandTemplate, taskScope } from '../../../../common/workloads/tasks/template.ts';
 import { hostnameOf, nodeName, type Volume } from '../model.ts';
 import { satisfies } from './nodes.ts';
-import { listed, type Scope, unique } from './scope.ts';
+import { listed, remarks, type Scope, unique } from './scope.ts';
 import {
   constraintsOf,
   isAnonymous,
@@ -17,6 +18,7 @@ import {
   mountsOf,
   pathOf,
   type Workload,
+  workloadOf,
 } from './workloads.ts';
 
 /** Paths that describe the machine, so each node has its own. */
@@ -30,13 +32,28 @@ export interface DataUse {
   readonly kind: 'local' | 'host' | 'remote';
   readonly nodeId: string;
   readonly slot: number;
-  /** The name of the volume, or the path of a bind. */
+  /** The name of the volume, or the path of a bind; if that is copied, the path of its copy's root. */
   readonly name: string;
   readonly volume?: Volume;
   readonly isAnonymous: boolean;
+  readonly bind?: CopiedBind;
+}
+
+export interface CopiedBind {
+  readonly copy: BindCopy;
+  /** The directories below the root that have copies of their own, relative to it. */
+  readonly hidden: readonly string[];
+}
+
+/** A workload with its data, and the remarks from finding that. */
+export interface Member extends Pick<Scope, 'blockers' | 'notes'> {
+  readonly workload: Workload;
+  readonly uses: readonly DataUse[];
 }
 
 type Place = Pick<DataUse, 'nodeId' | 'slot' | 'name'>;
+
+export const isDataPath = (path: string): boolean => !SYSTEM_PATH.test(bindName(path) ?? '/');
 
 export function isWriting({ mount, volume }: DataUse): boolean {
   return !mount.ReadOnly && volume?.Options?.['type'] !== 'tmpfs';
@@ -46,6 +63,16 @@ export function isWriting({ mount, volume }: DataUse): boolean {
 export function dataKey({ name, volume }: DataUse): string {
   const { device, type } = volume?.Options ?? {};
   return device && type !== 'tmpfs' ? device : name;
+}
+
+/** All services of the source, by name. */
+export function membersOf(scope: Scope): Member[] {
+  return scope.source.services
+    .toSorted((a, b) => a.Spec.Name.localeCompare(b.Spec.Name))
+    .map((service) => {
+      const [workload, own] = [workloadOf(scope.source, service), remarks()];
+      return { workload, uses: dataUses({ ...scope, ...own }, workload), ...own };
+    });
 }
 
 export function dataUses(scope: Scope, workload: Workload): DataUse[] {
@@ -113,7 +140,7 @@ export function dataMounts({ source }: Scope, { name, spec, replicas }: Workload
   return [...declared, ...ofImage].filter((mount) => {
     if (isAnonymous(mount)) return isAnonymousData(spec, pathOf(mount));
     if (mount.Type !== 'bind') return mount.Type === 'volume';
-    return !SYSTEM_PATH.test(bindName(mount.Source ?? '') ?? '/');
+    return isDataPath(mount.Source ?? '');
   });
 }
 

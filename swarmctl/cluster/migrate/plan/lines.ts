@@ -1,13 +1,18 @@
 import { hostnameOf, LABELS } from '../model.ts';
-import type { Batch, Writer } from './batch.ts';
+import type { Batch } from './batch.ts';
+import type { Location } from './data-plan.ts';
 import type { Plan } from './plan.ts';
 import { listed, unique } from './scope.ts';
 
-const indent = (line: string) => `  ${line}`;
+export function section(title: string, lines: readonly string[]): string[] {
+  return lines.length > 0 ? [`${title}:`, ...lines.map((line) => `  ${line}`), ''] : [];
+}
+
+/** Shortens the name of an anonymous volume. */
+export const shownPlace = ({ text }: Location): string =>
+  text.replace(/(\/[0-9a-f]{12})[0-9a-f]{52}$/, '$1');
 
 export function planLines({ nodes, batches, leftBehind }: Plan, starts: boolean): string[] {
-  const section = (title: string, lines: readonly string[]) =>
-    lines.length > 0 ? [`${title}:`, ...lines.map(indent), ''] : [];
   const mapped = nodes
     .filter(({ replaces }) => replaces.length > 0)
     .map(({ node, replaces, labels }) => {
@@ -32,12 +37,6 @@ export function planLines({ nodes, batches, leftBehind }: Plan, starts: boolean)
         ]
       : []),
   ];
-}
-
-export function wayBackLines(writers: readonly Writer[]): string[] {
-  return writers
-    .flatMap(({ wayBack: { command, caveat } }) => (caveat ? [command, caveat] : [command]))
-    .map(indent);
 }
 
 function batchLines(batch: Batch, starts: boolean): string[] {
@@ -68,20 +67,29 @@ function batchLines(batch: Batch, starts: boolean): string[] {
     ),
     ...batch.binds.map(({ to }) => `use the files at ${to.text}`),
     ...live.map(({ workload: { name, replicas } }) => {
-      const holds = replicas.some(({ anonymous }) => Object.keys(anonymous).length > 0);
+      const holds =
+        ![...batch.records.values()].some(({ directory }) => directory) &&
+        replicas.some(({ anonymous }) => Object.keys(anonymous).length > 0);
       return `${later}stop ${name} at the source${holds ? ', and leave a container there that keeps its anonymous volumes' : ''}`;
     }),
-    ...batch.copies.map(({ from, to, action }) =>
+    ...batch.copies.map(({ from, to, action, bind }) =>
       action === 'keep'
         ? `keep volume ${to.text}, which has been used here`
-        : `copy volume ${from.text.replace(/(\/[0-9a-f]{12})[0-9a-f]{52}$/, '$1')} to ${to.text}${isRehearsal ? ' (rehearsal: the copy is discarded)' : ''}`,
+        : `copy ${bind ? `host path ${from.text} into volume` : `volume ${shownPlace(from)} to`} ${to.text}${isRehearsal ? ' (rehearsal: the copy is discarded)' : ''}`,
     ),
     ...services.map(({ workload }) => {
+      if (batch.outdated.includes(workload.name))
+        return `${starts ? later : 'without --no-start: '}update service ${workload.name}, which has changed at the source`;
       const runsTwice = workload.state === 'live' && !live.some((one) => one.workload === workload);
       return `${starts ? later : 'without --no-start: '}create service ${workload.name}${runsTwice ? ', which also keeps running at the source' : ''}`;
     }),
     ...batch.present.map(({ name }) => `keep service ${name} as it is here: already imported`),
     ...notes,
+    ...(batch.copies.some(({ bind }) => bind)
+      ? [
+          'Note: programs on the host will not see the copied paths, and a deploy updates only relative ones with :ro. To keep a host path instead: --use-existing PATH',
+        ]
+      : []),
     ...live.flatMap(({ wayBack: { caveat } }) => (caveat ? `Note: if you go back: ${caveat}` : [])),
   ];
 }

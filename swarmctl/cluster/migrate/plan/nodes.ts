@@ -77,10 +77,10 @@ export function labelsToAdd({ source, mapping, notes }: Scope, node: NodeObject)
         `engine labels of node ${hostnameOf(from)} (${listed(ofEngine)}): set them in swarmd.yaml on ${hostnameOf(node)}.`,
       );
   }
-  const record = replaced
-    .map(({ ID }) => ID)
-    .sort()
-    .join(',');
+  const ofOtherSources = (own.get(LABELS.nodes) ?? '')
+    .split(',')
+    .filter((id) => id && !source.nodes.some(({ ID }) => ID === id));
+  const record = [...ofOtherSources, ...replaced.map(({ ID }) => ID)].sort().join(',');
   if (record !== (own.get(LABELS.nodes) ?? '')) added.set(LABELS.nodes, record);
   return Object.fromEntries(added);
 }

@@ -9,6 +9,7 @@ import { STACK_LABEL, type StackNetwork } from '../../../../common/api/stacks/st
 import { compact } from '../../../../common/base/compact.ts';
 import { encryptionOf } from '../../../../common/docker/networks/network-options.ts';
 import { formatIp, overlaps, parseSubnet } from '../../../../common/net/cidr.ts';
+import { unfoldSidecars } from '../../../stack/convert/service/sidecars.ts';
 import { type FileKind, type FileObject, LABELS, type Source } from '../model.ts';
 import type { Scope } from './scope.ts';
 import type { Workload } from './workloads.ts';
@@ -43,19 +44,35 @@ export function referencesOf(spec: ServiceSpec): string[] {
   ];
 }
 
-/** A stack's marker is a config, which outlives later deploys and goes with `stack rm`. */
+/** Before 0.5.0, an import left a marker config instead of a record. */
 export function isImportedStack(
   { source, target }: Pick<Scope, 'source' | 'target'>,
   stack: string | undefined,
 ): boolean {
-  return target.config.some(
-    ({ Spec: { Labels } }) =>
-      Labels?.[LABELS.origin] === source.cluster.ID && Labels[STACK_LABEL] === stack,
+  return (
+    target.records.has(stack ?? '') ||
+    target.config.some(
+      ({ Spec: { Labels } }) =>
+        Labels?.[LABELS.origin] === source.cluster.ID && Labels[STACK_LABEL] === stack,
+    )
+  );
+}
+
+/** A Compose service may have become a sidecar. */
+export function specAtTarget(
+  { target }: Pick<Scope, 'target'>,
+  { name, stack }: Pick<Workload, 'name' | 'stack'>,
+): ServiceSpec | undefined {
+  const related = target.services.filter(
+    ({ Spec }) => Spec.Name === name || (stack && Spec.Labels?.[STACK_LABEL] === stack),
+  );
+  return unfoldSidecars(stack ?? '', new Map(related.map(({ Spec }) => [Spec.Name, Spec]))).get(
+    name,
   );
 }
 
 export function isImported(scope: Scope, { name, stack }: Workload): boolean {
-  const labels = scope.target.services.find(({ Spec }) => Spec.Name === name)?.Spec.Labels;
+  const labels = specAtTarget(scope, { name, stack })?.Labels;
   return stack
     ? isImportedStack(scope, stack) && labels?.[STACK_LABEL] === stack
     : labels?.[LABELS.origin] === scope.source.cluster.ID;

@@ -4,6 +4,7 @@ import type { NodeObject, ServiceObject } from '../../../../common/api/docker/ob
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import {
+  ANONYMOUS_NAME,
   type Choices,
   hostnameOf,
   isActive,
@@ -14,14 +15,15 @@ import {
   serviceIdOf,
   type Target,
 } from '../model.ts';
-import { type Batch, batchesOf, type Member, planBatch } from './batch.ts';
+import { type Batch, batchesOf, planBatch } from './batch.ts';
 import { emptyDataPlan } from './data-plan.ts';
-import { dataMounts, dataUses, isChosen } from './data-uses.ts';
+import { dataMounts, isChosen, type Member, membersOf } from './data-uses.ts';
+import { withBindCopies } from './host-paths.ts';
 import { labelsToAdd, mapNodes } from './nodes.ts';
-import { planObjects, referencesOf } from './objects.ts';
+import { isImported, planObjects, referencesOf } from './objects.ts';
 import { listed, remarks, type Scope, unique } from './scope.ts';
 import { checkDestinations, planUnusedVolume } from './volumes.ts';
-import { isLeftOut, pathOf, workloadOf } from './workloads.ts';
+import { isLeftOut, pathOf } from './workloads.ts';
 
 export interface Plan {
   readonly nodes: readonly {
@@ -33,8 +35,6 @@ export interface Plan {
   /** What is not carried, but keeps no service from running. */
   readonly leftBehind: ReadonlySet<string>;
 }
-
-const ANONYMOUS_NAME = /^[0-9a-f]{64}$/;
 
 /** Throws CliError for a choice that names nothing. */
 export function planImport(source: Source, found: Target, choices: Choices): Plan {
@@ -51,14 +51,13 @@ export function planImport(source: Source, found: Target, choices: Choices): Pla
   }));
   const scope = { ...initial, target: { ...found, nodes: labelled } };
 
-  const members = source.services
-    .toSorted((a, b) => a.Spec.Name.localeCompare(b.Spec.Name))
-    .map((service): Member => {
-      const [workload, own] = [workloadOf(source, service), remarks()];
-      return { workload, uses: dataUses({ ...scope, ...own }, workload), ...own };
-    });
-  checkDataChoices(scope, members);
+  const all = membersOf(scope);
+  checkDataChoices(scope, all);
   const services = selectServices(source, choices);
+  const moving = all.filter(
+    ({ workload }) => services.includes(workload.service) || isImported(scope, workload),
+  );
+  const members = withBindCopies(scope, all, moving);
   const selected = members.filter(({ workload }) => services.includes(workload.service));
   const unselected = members.filter((member) => !selected.includes(member));
   const batches = batchesOf(selected)
@@ -141,6 +140,9 @@ function planUnused(scope: Scope, members: readonly Member[]): Batch[] {
     ...emptyDataPlan(),
     ...remarks(),
     services: [],
+    uses: [],
+    records: new Map(),
+    outdated: [],
     present: [],
     writers: [],
     isRehearsal: false,

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { NodeObject } from '../../../../common/api/docker/objects.ts';
 import { truncatedList } from '../../../../common/base/text.ts';
 import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
@@ -22,4 +23,8 @@ export const unique = <T>(items: readonly T[]): T[] => [...new Set(items)];
 
 export function listed(names: readonly string[]): string {
   return truncatedList(names, IMPORT_LIMITS.listed.max);
+}
+
+export function shortDigest(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 12);
 }

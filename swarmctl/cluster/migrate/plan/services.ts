@@ -1,15 +1,24 @@
 // The spec that a source service gets at the target.
-import type { NodeObject, ServiceSpec } from '../../../../common/api/docker/objects.ts';
+
+import type {
+  NodeObject,
+  ServiceObject,
+  ServiceSpec,
+} from '../../../../common/api/docker/objects.ts';
+import type { Mount } from '../../../../common/api/docker/service-spec.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
+import { cleanPath } from '../../../../common/data/names.ts';
 import {
   declaresManyWriters,
   MANY_WRITERS,
   WRITERS_LABEL,
 } from '../../../../common/data/volume-policy.ts';
+import { copyMount } from '../../../../common/stacks/migrated-mounts.ts';
 import { hostnameOf, LABELS, nodeName, type SourceImage } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
 import { confineTo, isSchedulable, mapConstraint, satisfies } from './nodes.ts';
 import { attachmentsOf } from './objects.ts';
+import { releaseDigest } from './releases.ts';
 import { listed, type Scope, unique } from './scope.ts';
 import { keptMount } from './volumes.ts';
 import {
@@ -23,7 +32,7 @@ import {
 } from './workloads.ts';
 
 const DOCKER_SOCKET = /^(\/var)?\/run\/docker\.sock$/;
-const SWARMD_SOCKET = '/run/swarm/swarmd.sock';
+export const SWARMD_SOCKET = '/run/swarm/swarmd.sock';
 const ARCHITECTURES = new Map([
   ['x86_64', 'amd64'],
   ['aarch64', 'arm64'],
@@ -37,6 +46,12 @@ export interface ServicePlan {
   readonly copiedImage: SourceImage | undefined;
   /** The target nodes with its data. */
   readonly homes: readonly string[];
+  /** The constraints that the import adds. */
+  readonly pins: readonly string[];
+}
+
+export function socketMounts(spec: ServiceSpec): Mount[] {
+  return mountsOf(spec).filter(({ Source = '' }) => DOCKER_SOCKET.test(Source));
 }
 
 export function planService(
@@ -75,7 +90,13 @@ export function planService(
   }));
   const spec: ServiceSpec = {
     ...original,
-    ...(!stack && { Labels: { ...original.Labels, [LABELS.origin]: source.cluster.ID } }),
+    ...(!stack && {
+      Labels: {
+        ...original.Labels,
+        [LABELS.origin]: source.cluster.ID,
+        [LABELS.release]: releaseDigest(workload.spec),
+      },
+    }),
     ...(state === 'finished' && { Mode: { Replicated: { Replicas: 0 } } }),
     TaskTemplate: {
       ...original.TaskTemplate,
@@ -83,31 +104,55 @@ export function planService(
       ContainerSpec: { ...container, Image: pullable ?? container.Image },
     },
   };
-  const sockets = mountsOf(spec).filter(({ Source = '' }) => DOCKER_SOCKET.test(Source));
+  const sockets = socketMounts(spec);
   if (sockets.length > 0)
     notes.add(
-      `${name} gets ${SWARMD_SOCKET} in place of docker.sock. That is root access: consider "swarmctl service update --api-socket", or x-swarm.api_socket for a stack.`,
+      `${name} gets ${SWARMD_SOCKET} in place of docker.sock. That is root access: consider ${stack ? 'x-swarm.api_socket' : '"swarmctl service update --api-socket"'} instead.`,
     );
   const mounts = [
     ...sockets.map((mount) => ({ ...mount, Source: SWARMD_SOCKET })),
+    ...uses.flatMap(({ bind, mount }) =>
+      bind
+        ? copyMount(
+            stack,
+            {
+              source: cleanPath(mount.Source ?? ''),
+              target: mount.Target ?? '',
+              readOnly: mount.ReadOnly === true,
+            },
+            bind.copy,
+          )
+        : [],
+    ),
     ...uses.filter((use) => use.isAnonymous).map(keptMount),
   ];
   const local = uses.filter(({ kind }) => kind !== 'remote');
-  const homes = unique(local.flatMap(({ nodeId }) => mapping.get(nodeId)?.ID ?? []));
-  const plan = { workload, spec: withMounts(spec, mounts), copiedImage, homes };
-  return { ...plan, spec: withConstraints(plan.spec, planConstraints(scope, plan, local)) };
+  const places = staysOnEngine(scope) ? workload.replicas : local;
+  const homes = unique(places.flatMap(({ nodeId }) => mapping.get(nodeId)?.ID ?? []));
+  const plan = { workload, spec: withMounts(spec, mounts), copiedImage, homes, pins: [] };
+  const { constraints, pins } = planConstraints(scope, plan, local);
+  return { ...plan, pins, spec: withConstraints(plan.spec, [...constraints, ...pins]) };
 }
 
-function planConstraints(scope: Scope, plan: ServicePlan, uses: readonly DataUse[]): string[] {
+/** A proxy finds a Compose project's containers through the socket of its own node. */
+export function staysOnEngine({ source }: Scope): boolean {
+  const usesSocket = ({ Spec }: ServiceObject) =>
+    socketMounts(Spec).length > 0 ||
+    Object.keys(Spec.Labels ?? {}).some((key) => key.startsWith('traefik.'));
+  return Boolean(source.project) && source.services.some(usesSocket);
+}
+
+function planConstraints(
+  scope: Scope,
+  plan: ServicePlan,
+  uses: readonly DataUse[],
+): Record<'constraints' | 'pins', string[]> {
   const { target, blockers, notes } = scope;
   const { workload, spec, homes } = plan;
   const { name } = workload;
   const constraints = constraintsOf(spec).map((before) => {
     const after = mapConstraint(scope, before);
-    if (after !== before)
-      notes.add(
-        `${name}: the constraint ${before} becomes ${after}.${workload.stack ? ' Change it in the Compose file too.' : ''}`,
-      );
+    if (after !== before) notes.add(`${name}: the constraint ${before} becomes ${after}.`);
     return after;
   });
   const allowed = target.nodes.filter(
@@ -147,19 +192,21 @@ function planConstraints(scope: Scope, plan: ServicePlan, uses: readonly DataUse
     !use.isAnonymous &&
     !use.mount.Source?.includes('.Task.Slot');
   const followsNode = (use: DataUse) => count !== undefined && use.mount.Source?.includes('.Node.');
-  const pins = uses.some((use) => use.kind === 'host' || isShared(use) || followsNode(use))
-    ? confineTo(allowed, homes)
-    : [];
+  const isTied = (use: DataUse) =>
+    use.kind === 'host' || (use.bind && count === undefined) || isShared(use) || followsNode(use);
+  const ofData = uses.some(isTied) ? confineTo(allowed, homes) : [];
+  const pins = staysOnEngine(scope) ? homes.map((id) => `node.id==${id}`) : ofData;
   if (pins.length > 0)
     notes.add(
-      `${name} is constrained to ${listed(homes.map((id) => nodeName(target, id)))}, where its data is: ${listed(pins)}`,
+      `${name} is constrained to ${listed(homes.map((id) => nodeName(target, id)))}, where ${uses.some(isTied) ? 'its data' : "the project's engine socket"} is: ${listed(pins)}`,
     );
-  const shared = homes.length === 1 && uses.find((use) => use.kind === 'local' && isShared(use));
+  const shared =
+    homes.length === 1 && uses.find((use) => use.kind === 'local' && !use.bind && isShared(use));
   if (shared)
     notes.add(
       `the replicas of ${name} share volume ${shared.name}. To keep them with that one copy, also when it moves, give it ${MANY_WRITERS}.`,
     );
-  return [...constraints, ...pins];
+  return { constraints, pins };
 }
 
 function runsImage(node: NodeObject, { spec, copiedImage }: ServicePlan): boolean {

@@ -1,10 +1,11 @@
 // How a writer is stopped at the source, and how it starts there again with its data.
-import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
+
+import type { ServiceObject, ServiceSpec } from '../../../../common/api/docker/objects.ts';
 import { shellWord } from '../../../../common/base/text.ts';
-import { LABELS, nodeName, type Source } from '../model.ts';
+import { LABELS, nodeName, type Source, type Volume } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
 import { confineTo, satisfies } from './nodes.ts';
-import { listed, unique } from './scope.ts';
+import { listed, shortDigest, unique } from './scope.ts';
 import {
   constraintsOf,
   STOP_CONSTRAINT,
@@ -75,4 +76,18 @@ export function wayBack(
       caveat: `Docker may start the replicas of ${name} with empty volumes. Copy their data into those from ${copies}.`,
     }),
   };
+}
+
+/** Stays the same for as long as the service has not run. */
+export function stopMark({ ID, Spec, PreviousSpec, Version }: ServiceObject): string {
+  const record = Spec.Labels?.[LABELS.stopped];
+  // Docker also raises the version for its own status, so that counts only after a user's update.
+  const isUntouched = record && PreviousSpec && PreviousSpec.Labels?.[LABELS.stopped] !== record;
+  return shortDigest([ID, isUntouched ? record : Version.Index]);
+}
+
+/** Whether the source's data is still what this copy started with. */
+export function hasStayedStopped({ services }: Source, { Labels }: Volume): boolean {
+  const marks = services.map(stopMark);
+  return Labels?.[LABELS.writers]?.split(',').every((mark) => marks.includes(mark)) ?? false;
 }

@@ -1,11 +1,22 @@
 // Where each piece of data goes, and whether the import may write there.
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Mount, NodeObject } from '../../../../common/api/docker/objects.ts';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { shellWord } from '../../../../common/base/text.ts';
 import { slotVolumeName } from '../../../../common/data/names.ts';
-import { hostnameOf, LABELS, nodeName, serviceIdOf, type Volume, writesTo } from '../model.ts';
+import { inheritedName } from '../../../../common/data/volume-archive.ts';
+import { VOLUME_RECORD_LIMITS } from '../../../../common/limits/volume-records.ts';
+import {
+  hostnameOf,
+  LABELS,
+  nodeName,
+  placeKey,
+  serviceIdOf,
+  type Volume,
+  writesTo,
+} from '../model.ts';
 import {
   type DataPlan,
   emptyDataPlan,
@@ -14,9 +25,11 @@ import {
   type VolumeCopy,
 } from './data-plan.ts';
 import { type DataUse, dataUses, expandSource, isWriting } from './data-uses.ts';
+import { isKeptPath } from './host-paths.ts';
 import { isSchedulable } from './nodes.ts';
 import { isImported } from './objects.ts';
-import { remarks, type Scope } from './scope.ts';
+import { remarks, type Scope, unique } from './scope.ts';
+import { hasStayedStopped } from './stopping.ts';
 import { isLeftOut, mountsOf, pathOf, shouldServe, type Workload } from './workloads.ts';
 
 /** `uses` are those of all services that share the data; `pending` those that the target still lacks. */
@@ -26,13 +39,16 @@ export function planData(
   pending: readonly Workload[],
 ): DataPlan {
   const plan = emptyDataPlan();
-  for (const sharers of groupBy(uses, ({ nodeId, name }) => `${nodeId}/${name}`).values()) {
+  for (const sharers of groupBy(uses, placeKey).values()) {
     const use = sharers.find(({ workload }) => pending.includes(workload));
     const node = use && destinationOf(scope, use.nodeId);
     if (!use || !node) continue;
     const from = locate(scope.source, use.nodeId, use.name);
     const to = locate(scope.target, node.ID, targetName(use, node));
-    if (use.volume) refuseContainerWriters(scope, from);
+    if (use.volume || use.bind) refuseContainerWriters(scope, from);
+    const isTwin = (one: VolumeCopy) =>
+      one.to.text === to.text && use.bind?.copy.digest && isDeepStrictEqual(one.bind, use.bind);
+    if (plan.copies.some(isTwin)) continue;
     if (use.kind === 'local') plan.copies.push(planCopy(scope, use, sharers, { from, to }));
     else if (use.volume)
       planDefinition(
@@ -67,7 +83,15 @@ export function planUnusedVolume(
   ];
   refuseContainerWriters(scope, from);
   const labels = { ...volume.Labels, [LABELS.origin]: originOf(scope, from) };
-  plan.copies.push({ from, to, labels, action: 'fill', isServed: false });
+  plan.copies.push({
+    from,
+    to,
+    labels,
+    action: 'fill',
+    isServed: false,
+    writers: [],
+    hostnames: [],
+  });
 }
 
 /** A deploy of a partly imported stack creates its other services with empty volumes. */
@@ -93,16 +117,31 @@ export function keptMount({ workload: { name, spec, stack }, mount }: DataUse): 
   return { ...plain, Source: `${name}${pathOf(mount).replace(/[^\w.]+/g, '-')}${slot}` };
 }
 
-function targetName(use: DataUse, node: NodeObject): string {
-  const { workload, mount } = use;
-  // Scaling leaves gaps in Docker's slots, while a new service counts from 1.
-  const { replicas, spec } = workload;
+/** Scaling leaves gaps in Docker's slots, while a new service counts from 1. */
+function targetSlot(use: DataUse): number {
+  const { replicas, spec } = use.workload;
   const count = spec.Mode?.Replicated?.Replicas || Infinity;
   const beyond = replicas.map(({ slot }) => slot).filter((slot) => slot > count);
   const gaps = replicas
     .map((_, index) => index + 1)
     .filter((slot) => !replicas.some((one) => one.slot === slot));
-  const slot = gaps[beyond.indexOf(use.slot)] ?? use.slot;
+  return gaps[beyond.indexOf(use.slot)] ?? use.slot;
+}
+
+/** RabbitMQ and others find their data only under the host name that wrote it. */
+function hostnamesOf(writers: readonly DataUse[]): string[] {
+  const rows = writers.flatMap((use) => {
+    const { name, replicas } = use.workload;
+    const id = replicas.find(({ slot }) => slot > 0 && slot === use.slot)?.containerId;
+    return id ? inheritedName(name, targetSlot(use), id) : [];
+  });
+  return unique(rows).slice(0, VOLUME_RECORD_LIMITS.writerNames.max);
+}
+
+function targetName(use: DataUse, node: NodeObject): string {
+  const { workload, mount, bind } = use;
+  if (bind) return bind.copy.volume;
+  const slot = targetSlot(use);
   const { Source } = use.isAnonymous ? keptMount(use) : mount;
   return Source
     ? expandSource(workload, Source, slot, node)
@@ -118,16 +157,27 @@ function planCopy(
   const { target, blockers, choices } = scope;
   const origin = originOf(scope, ends.from);
   const { stack } = use.workload;
-  const own = use.isAnonymous ? stack && { [STACK_LABEL]: stack } : use.volume?.Labels;
+  const writers = sharers.filter(isWriting);
+  const own = use.isAnonymous || use.bind ? stack && { [STACK_LABEL]: stack } : use.volume?.Labels;
   const copy = {
     ...ends,
-    labels: { ...own, [LABELS.origin]: origin },
+    labels: {
+      ...own,
+      [LABELS.origin]: origin,
+      [LABELS.name]: ends.to.name,
+      ...(use.bind?.hidden[0] && { [LABELS.partial]: 'true' }),
+    },
     isServed: sharers.some(({ workload }) => shouldServe(workload)),
+    bind: use.bind,
+    writers: writers.map(({ workload }) => workload.service.ID),
+    hostnames: hostnamesOf(writers),
   };
   const user = target.services.find(({ Spec }) =>
     mountsOf(Spec).some(({ Source }) => Source === ends.to.name),
   );
-  const earlier = target.volumes.filter(({ Labels }) => Labels?.[LABELS.origin] === origin);
+  const earlier = target.volumes.filter(
+    (volume) => volume.Labels?.[LABELS.origin] === origin && !isRenamed(volume),
+  );
   const used = earlier.find((volume) => user || isUsed(volume));
   if (!used) {
     if (user)
@@ -143,8 +193,9 @@ function planCopy(
     blockers.add(
       `volume ${to.text} has been used here, and the source may have newer data. To discard the copy here: swarmctl volume rm ${to.text}`,
     );
-  // Only an imported service proves a final copy: a deploy may have used that of an interrupted cutover.
+  // A deploy may have used an outdated copy, or the empty one that 0.4.0 left when interrupted.
   else if (
+    !hasStayedStopped(scope.source, used) &&
     !choices.useExisting.includes(to.name) &&
     !sharers.some(({ workload }) => isImported(scope, workload))
   )
@@ -216,7 +267,7 @@ function refuseContainerWriters(
   for (const container of source.engines.get(nodeId)?.containers ?? []) {
     if (!serviceIdOf(container) && writesTo(container, name))
       blockers.add(
-        `the standalone container ${container.Names[0]?.slice(1)} writes to volume ${text}: stop it.`,
+        `the standalone container ${container.Names[0]?.slice(1)} writes to ${text}: stop it.`,
       );
   }
 }
@@ -236,6 +287,11 @@ function destinationOf(
 
 function originOf({ source }: Scope, { nodeId, name }: Pick<Location, 'nodeId' | 'name'>): string {
   return `${source.cluster.ID}/${nodeId}/${name}`;
+}
+
+/** A restore under another name has the labels of a copy, but is none. */
+export function isRenamed({ Name, Labels }: Volume): boolean {
+  return (Labels?.[LABELS.name] ?? Name) !== Name;
 }
 
 /** A volume without a status counts as used, since nothing says otherwise. */
@@ -274,13 +330,24 @@ function planHostData(
   const to = locate(target, ends.to.nodeId, device ?? ends.to.name);
   const { name, state } = use.workload;
   const isChanging = isWriting(use) && state === 'live';
+  const earlier = target.volumes.filter(
+    ({ Labels }) => Labels?.[LABELS.origin] === originOf(scope, from),
+  );
+  for (const volume of earlier) {
+    const at = locate(target, volume.nodeId, volume.Name);
+    if (isUsed(volume))
+      blockers.add(
+        `the files of ${from.text} have been used here as volume ${at.text}: omit --use-existing ${shellWord(from.name)}, or go back with --back.`,
+      );
+    else plan.obsolete.push(at);
+  }
   // Nothing tells shared storage from a copy that lacks the latest writes, so the writer stops first.
-  if (choices.useExisting.includes(from.name) && !isChanging) {
+  if (isKeptPath(scope, from.name) && !isChanging) {
     if (shouldServe(use.workload) && choices.start) plan.binds.push({ from, to });
     return;
   }
   const stop =
-    isChanging && choices.start ? 'First stop the writer with --stop-source --no-start. ' : '';
+    isChanging && choices.start ? 'First stop the writer: add --stop-source --no-start. ' : '';
   (choices.start && state !== 'finished' ? blockers : notes).add(
     `${name} mounts the host path ${from.text}, which is not copied. ${stop}Copy it to ${to.text} (rsync -aHAX --numeric-ids) or mount the same storage there, then add --use-existing ${shellWord(from.name)}`,
   );

@@ -22,6 +22,7 @@ export interface Replica {
   readonly slot: number;
   readonly nodeId: string;
   readonly taskId: string;
+  readonly containerId?: string | undefined;
   readonly imageId?: string | undefined;
   /** The names of its anonymous volumes, by path. */
   readonly anonymous: StringMap;
@@ -162,6 +163,7 @@ function replicaOf(
     slot,
     nodeId,
     taskId,
+    containerId: container?.Id,
     imageId: container?.ImageID,
     anonymous: Object.fromEntries(anonymous),
   };

@@ -20,6 +20,7 @@ import { unique } from '../plan/scope.ts';
 
 export interface SourceFlags {
   readonly from: string;
+  readonly compose?: boolean;
   readonly sourceNode: readonly string[];
   readonly sourceCerts?: string;
 }
@@ -45,9 +46,11 @@ export async function connectManager(flags: SourceFlags): Promise<Engine> {
     throw new CliError(`cannot reach Docker at the source: ${errorMessage(error)}`);
   });
   const { ControlAvailable, LocalNodeState } = engine.info.Swarm ?? {};
-  if (ControlAvailable) return engine;
+  if (ControlAvailable || flags.compose) return engine;
   const remedy =
-    LocalNodeState === 'locked' ? 'run "docker swarm unlock" there' : 'give --from a manager';
+    LocalNodeState === 'locked'
+      ? 'run "docker swarm unlock" there'
+      : 'give --from a manager, or add --compose for a Compose project';
   throw new CliError(`${flags.from} is not an active swarm manager: ${remedy}`);
 }
 

@@ -1,25 +1,28 @@
-// Stops and restarts the services that write to the data.
+// Watches the services that write to the data at the source.
+
 import { isDeepStrictEqual } from 'node:util';
-import type { ServiceObject, ServiceSpec } from '../../../../common/api/docker/objects.ts';
 import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
 import { CliError } from '../../../base/cli-error.ts';
-import { filtersQuery } from '../../../client/client.ts';
 import { poll } from '../../../client/poll.ts';
-import { jsonLines } from '../../../output/json-lines.ts';
-import { type Container, isActive, type StringMap, serviceIdOf, writesTo } from '../model.ts';
-import type { Batch, Writer } from '../plan/batch.ts';
+import { type Container, isActive, serviceIdOf, writesTo } from '../model.ts';
+import type { Writer } from '../plan/batch.ts';
+import type { VolumeCopy } from '../plan/data-plan.ts';
 import { listed } from '../plan/scope.ts';
-import { stoppedSpec } from '../plan/stopping.ts';
 import { hasEnded, lastTasks, type Workload, workloadOf } from '../plan/workloads.ts';
-import { engineOf, type Session, sourceTasks } from '../session.ts';
-import { NodeFiles } from './files.ts';
+import type { Session } from '../session.ts';
 
-const SIGKILL_STATUS = '137';
+export const SIGKILL_STATUS = 137;
+
+interface WatchedData {
+  readonly writers: readonly Writer[];
+  readonly copies: readonly Pick<VolumeCopy, 'from'>[];
+}
 
 /** Throws if the plan no longer says where the service's data is. */
 export async function requireUnchanged(session: Session, workload: Workload): Promise<void> {
   const { name, service, replicas, state } = workload;
-  const tasks = lastTasks(await sourceTasks(session, service.ID));
+  const now = await session.control.inspect(service.ID);
+  const tasks = lastTasks(now.tasks);
   const isInPlace =
     tasks.length === replicas.length &&
     replicas.every(({ nodeId, taskId, anonymous }, index) =>
@@ -27,39 +30,30 @@ export async function requireUnchanged(session: Session, workload: Workload): Pr
         ? tasks[index]?.ID === taskId
         : tasks[index]?.NodeID === nodeId,
     );
-  if (
-    !isDeepStrictEqual((await inspect(session, workload)).Spec, service.Spec) ||
-    (state === 'live' && !isInPlace)
-  )
+  if (!isDeepStrictEqual(now.service.Spec, service.Spec) || (state === 'live' && !isInPlace))
     throw new CliError(
       `${name} has changed at the source since the plan was made: repeat the command`,
     );
 }
 
-export async function stopWriter(session: Session, { workload }: Writer): Promise<void> {
-  for (const { nodeId, anonymous } of workload.replicas) {
-    for (const name of Object.values(anonymous))
-      await new NodeFiles(engineOf(session, nodeId).api).keepVolume(name);
+/** Leaves the services alone that are not stopped. */
+export async function restartWriters(session: Session, all: readonly Writer[]): Promise<void> {
+  const { control, source } = session;
+  const writers: Writer[] = [];
+  for (const writer of all) {
+    const workload = workloadOf(
+      source,
+      (await control.inspect(writer.workload.service.ID)).service,
+    );
+    if (workload.state === 'stopped') writers.push({ ...writer, workload });
   }
-  await update(session, await inspect(session, workload), stoppedSpec(workload));
-}
-
-/** Does nothing to a service that is not stopped. */
-export async function restartWriter(
-  session: Session,
-  { workload, wayBack }: Writer,
-): Promise<void> {
-  const service = await inspect(session, workload);
-  if (workloadOf(session.source, service).state !== 'stopped') return;
   // Docker would start the new task beside one that is still shutting down.
-  await waitUntilStopped(session, { writers: [{ workload, wayBack }], copies: [] });
-  await update(session, await inspect(session, workload), wayBack.spec);
+  await control.stop(session, writers);
+  await waitUntilStopped(session, { writers, copies: [] });
+  await control.start(session, writers);
 }
 
-export async function waitUntilStopped(
-  session: Session,
-  batch: Pick<Batch, 'writers' | 'copies'>,
-): Promise<void> {
+export async function waitUntilStopped(session: Session, batch: WatchedData): Promise<void> {
   const graceNs = batch.writers.map(
     ({ workload }) => workload.spec.TaskTemplate.ContainerSpec?.StopGracePeriod ?? 0,
   );
@@ -75,13 +69,12 @@ export async function waitUntilStopped(
 /** The services and containers that may write. The nodes are asked too, since managers lag behind. */
 export async function activeWriters(
   session: Session,
-  { writers, copies }: Pick<Batch, 'writers' | 'copies'>,
+  { writers, copies }: WatchedData,
 ): Promise<string[]> {
   const names: string[] = [];
   for (const { workload } of writers) {
-    const tasks = await sourceTasks(session, workload.service.ID);
-    const isStopped =
-      workloadOf(session.source, await inspect(session, workload)).state === 'stopped';
+    const { service, tasks } = await session.control.inspect(workload.service.ID);
+    const isStopped = workloadOf(session.source, service).state === 'stopped';
     if (
       !isStopped ||
       tasks.some((task) => task.DesiredState === 'running' && task.NodeID && !hasEnded(task))
@@ -103,28 +96,23 @@ export async function activeWriters(
   return names;
 }
 
-/** Whether a task ended by SIGKILL. Docker removes a scaled-down task, so only its node's events tell. */
-export async function wasKilled(session: Session, { replicas }: Workload): Promise<boolean> {
-  for (const { nodeId, taskId } of replicas) {
-    const { api } = engineOf(session, nodeId);
-    const { SystemTime } = await api.get<{ SystemTime: string }>('/info');
-    const filters = filtersQuery(['event=die', `label=com.docker.swarm.task.id=${taskId}`]);
-    const query = { since: 1, until: (Date.parse(SystemTime) / 1000).toFixed(3), ...filters };
-    const events = await api.stream('GET', '/events', { query });
-    for await (const { Actor } of jsonLines<{ Actor: { Attributes: StringMap } }>(events))
-      if (Actor.Attributes['exitCode'] === SIGKILL_STATUS) return true;
-  }
-  return false;
-}
-
-function inspect({ manager }: Session, { service }: Workload): Promise<ServiceObject> {
-  return manager.get<ServiceObject>(`/services/${service.ID}`);
-}
-
-async function update(
-  { manager }: Session,
-  { ID, Version }: ServiceObject,
-  body: ServiceSpec,
+/** Waits until the service runs `count` tasks, or they have completed. */
+export async function waitUntilRunning(
+  { control }: Session,
+  { name, service }: Workload,
+  count: number,
 ): Promise<void> {
-  await manager.post(`/services/${ID}/update`, { body, query: { version: Version.Index } });
+  const deadline = performance.now() + IMPORT_LIMITS.start.max * 1000;
+  let before: string[] = [];
+  for await (const { tasks } of poll(() => control.inspect(service.ID))) {
+    const wanted = tasks.filter(({ DesiredState }) => DesiredState === 'running');
+    const running = wanted
+      .filter(({ Status }) => ['running', 'complete'].includes(Status.State))
+      .map(({ ID }) => ID);
+    // Seen twice, since a crashing task runs for a moment.
+    if (running.filter((id) => before.includes(id)).length >= count) return;
+    before = running;
+    if (performance.now() > deadline)
+      throw new CliError(`${name} does not keep running at the source: see its logs there`);
+  }
 }

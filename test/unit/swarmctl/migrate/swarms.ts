@@ -91,11 +91,11 @@ export function engines(
   return new Map(['id-old-1', 'id-old-2'].map((id) => [id, { volumes, containers }]));
 }
 
-export function plan(
+export function swarms(
   source: Partial<Source>,
   target: Partial<Target> = {},
   choices: Partial<Choices> = {},
-) {
+): [Source, Target, Choices] {
   const swarm = (ID: string) => ({
     cluster: { ID },
     nodes: [node(`${ID}-1`), node(`${ID}-2`)],
@@ -104,7 +104,7 @@ export function plan(
     secret: [],
     config: [],
   });
-  const result = planImport(
+  return [
     {
       ...swarm('old'),
       tasks: [],
@@ -116,6 +116,7 @@ export function plan(
     {
       ...swarm('new'),
       volumes: [],
+      records: new Map(),
       pullable: new Map(source.services?.map(({ ID }) => [ID, 'app'])),
       ...target,
     },
@@ -131,7 +132,11 @@ export function plan(
       stopSource: true,
       ...choices,
     },
-  );
+  ];
+}
+
+export function plan(...parts: Parameters<typeof swarms>) {
+  const result = planImport(...swarms(...parts));
   const [batch] = result.batches;
   const copies = batch?.copies.map(({ action, from, to }) => `${action} ${from.text} ${to.text}`);
   return {

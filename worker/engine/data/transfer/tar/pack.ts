@@ -1,20 +1,13 @@
 import { closeSync, constants, openSync } from 'node:fs';
-import { type Entry, encodeUtf8, withPrefix } from '../../../../../common/formats/tar/entry.ts';
+import { labelsHeader } from '../../../../../common/data/volume-archive.ts';
+import { type Entry, withPrefix } from '../../../../../common/formats/tar/entry.ts';
 import { paddingOf, TAR_BLOCK } from '../../../../../common/formats/tar/format.ts';
 import type { Extent } from '../../../../../common/formats/tar/sparse-map.ts';
 import { bytesIn } from '../../../../../common/formats/tar/sparse-map.ts';
-import {
-  endMarker,
-  headersOf,
-  paxHeader,
-  sparseHeaders,
-} from '../../../../../common/formats/tar/writer.ts';
+import { endMarker, headersOf, sparseHeaders } from '../../../../../common/formats/tar/writer.ts';
 import { describe, type OpenEntry } from '../../../files/tree/entry.ts';
 import { walk } from '../../../files/tree/walk.ts';
 import { BLOCK_BYTES, dataExtents, readInto } from '../blocks.ts';
-
-/** Starts the global `comment` record with the volume's labels. Other programs ignore comments. */
-export const LABELS_COMMENT = 'swarm volume labels: ';
 
 /** Keeps a sparse map below `ARCHIVE_LIMITS.sparseMap`, at 34 bytes an extent. */
 const EXTENTS_MAX = 50_000;
@@ -24,7 +17,7 @@ export function* packVolume(
   dir: string,
   labels: Readonly<Record<string, string>>,
 ): Generator<Buffer> {
-  yield paxHeader('g', [['comment', encodeUtf8(`${LABELS_COMMENT}${JSON.stringify(labels)}`)]]);
+  yield labelsHeader(labels);
   for (const found of walk(dir)) {
     const entry = withPrefix('./', describe(found));
     if (entry.type === 'file') yield* packFile(found, entry);

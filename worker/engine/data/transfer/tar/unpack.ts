@@ -1,6 +1,7 @@
 import { ftruncateSync } from 'node:fs';
 import { errorMessage, isSwarmError, SwarmError } from '../../../../../common/base/errors.ts';
 import { errorCode } from '../../../../../common/base/system-errors.ts';
+import { LABELS_COMMENT } from '../../../../../common/data/volume-archive.ts';
 import {
   decodeUtf8,
   type Entry,
@@ -32,7 +33,6 @@ import {
 import { writeAll, writeSparse } from '../blocks.ts';
 import { TreeWriter } from '../tree-writer.ts';
 import { aclFromText } from './acl-text.ts';
-import { LABELS_COMMENT } from './pack.ts';
 
 const ACL_XATTRS = ['system.posix_acl_access', 'system.posix_acl_default'];
 
