@@ -4,6 +4,7 @@
 #
 #   ./cluster.sh up [OPTIONS]                   start hosts, create a swarm, deploy the demo service
 #       --managers N, --workers N               number of hosts (default 1 and 2)
+#       --host NAME                             also start a host of this name (requires --bare; repeatable)
 #       --bare                                  only start swarmd: no swarm, no demo
 #       --disk SIZE                             put each state directory on a tmpfs of this size, e.g. 96m
 #       --ipv6                                  IPv6-only hosts, client and registry
@@ -426,23 +427,28 @@ client() { in_switch "$@"; }
 ### Commands
 
 up() {
-  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' checkout='' name names images
+  local managers=1 workers=2 bare='' disk='' ipv6='' no_registry='' clocks='' checkout='' name names images others=()
   while [ $# -gt 0 ]; do
     case $1 in
       --managers) managers=${2:-}; shift 2 ;;
       --workers) workers=${2:-}; shift 2 ;;
+      --host)
+        [[ ${2:-} =~ ^[a-z][a-z0-9-]{0,12}$ && ! $2 =~ ^(manager|worker) ]] ||
+          die "--host takes up to 13 lowercase letters, digits and hyphens, not starting with manager or worker"
+        others+=("$2"); shift 2 ;;
       --bare) bare=1; shift ;;
       --disk) disk=${2:-}; shift 2 ;;
       --checkout) checkout=${2:-}; command_of swarmd "$checkout" >/dev/null; shift 2 ;;
       --clocks) clocks=1; shift ;;
       --ipv6) ipv6=1; shift ;;
       --no-registry) no_registry=1; shift ;;
-      *) die "unknown option '$1' for up; there are --managers N, --workers N, --disk SIZE, --ipv6, --clocks, --checkout DIR, --no-registry and --bare" ;;
+      *) die "unknown option '$1' for up; there are --managers N, --workers N, --host NAME, --disk SIZE, --ipv6, --clocks, --checkout DIR, --no-registry and --bare" ;;
     esac
   done
   [[ $managers =~ ^[0-9]+$ && $workers =~ ^[0-9]+$ && ($managers -gt 0 || -n $bare) ]] ||
     die "--managers and --workers take a number, at least one manager"
   [ -z "$no_registry" ] || [ -n "$bare" ] || die "--no-registry requires --bare: the demo pulls from the registry"
+  [ ${#others[@]} = 0 ] || [ -n "$bare" ] || die "--host requires --bare: the demo needs every host in the swarm"
   [ -z "$(hosts)" ] || die "the lab is up already: $(hosts | xargs). Stop it with: ./cluster.sh down"
   [ -z "${SWARM_RUNTIMES:-}" ] || [ -x "$SWARM_RUNTIMES/bin/containerd" ] ||
     die "$SWARM_RUNTIMES has no bin/containerd; run: test/support/fetch-runtimes.sh $SWARM_RUNTIMES"
@@ -458,9 +464,9 @@ up() {
   start_switch
   push_images & images=$!
   mapfile -t names < <(host_names manager "$managers"; host_names worker "$workers")
-  for name in "${names[@]}"; do number_host "$name"; done
-  say "starting ${names[*]}"
-  each start_host "${names[@]}"
+  for name in "${names[@]}" "${others[@]}"; do number_host "$name"; done
+  say starting "${names[@]}" "${others[@]}"
+  each start_host "${names[@]}" "${others[@]}"
   wait "$images" || die "pushing the images to the lab's registry failed"
   [ -n "$bare" ] && return
   for name in "${names[@]}"; do

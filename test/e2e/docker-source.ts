@@ -1,46 +1,48 @@
-// @needs docker-engine
+// @needs docker-engine docker-compose sshd
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { fetchDocker } from '../bench/support/docker-engine.ts';
 import { ProjectDirectory } from '../support/project-directory.ts';
 import { PINNED, programPath } from '../support/tools.ts';
-import { type CommandResult, converges, inUrl, LAB_NAME, Lab, lines } from './lab.ts';
+import { CLIENT_ADDRESS, type CommandResult, converges, inUrl, Lab } from './lab.ts';
 
-/** The accounts exist only in the mount namespace of the lab's host. */
-const START_SSHD = 'mkdir -m 755 /run/sshd && mount --bind "$0" /etc/passwd && exec "$@"';
+/** `old-server` is in no swarm. On `manager`, dockerd runs beside swarmd. */
+export type DockerHost = 'old-manager' | 'old-worker' | 'old-server' | 'manager';
+
+export const DOCKER_SWARM: readonly DockerHost[] = ['old-manager', 'old-worker'];
+
+const BOOT = fileURLToPath(new URL('migration/boot.sh', import.meta.url));
 
 /**
- * A Docker Swarm of a manager and a worker, and a laptop that imports it into `target`. The worker's
- * sshd admits only the manager, as on a private network.
+ * A lab with a cluster, hosts that run Docker, and a laptop that migrates between them. The sshd of
+ * `old-worker` refuses the laptop, as on a private network.
  */
 export class DockerSource {
   readonly lab: Lab;
-  readonly #target: Lab;
-  readonly #cli: string;
-  readonly #home = new ProjectDirectory();
+  readonly #home: ProjectDirectory;
 
-  private constructor(lab: Lab, target: Lab, cli: string) {
+  private constructor(lab: Lab, home: ProjectDirectory) {
     this.lab = lab;
-    this.#target = target;
-    this.#cli = cli;
+    this.#home = home;
   }
 
-  static async up(target: Lab): Promise<DockerSource> {
-    const { cli, daemon } = await fetchDocker();
-    const lab = await Lab.up({ name: `${LAB_NAME}-old`, workers: 1, daemon, swarm: false });
-    const source = new DockerSource(lab, target, cli);
+  /** `workers` are those of the cluster. */
+  static async up(hosts: readonly DockerHost[], workers: number): Promise<DockerSource> {
+    const home = new ProjectDirectory();
+    let lab: Lab | undefined;
     try {
-      const address = lab.address('manager');
-      await source.docker('swarm', 'init', '--advertise-addr', address);
-      const token = await source.docker('swarm', 'join-token', '-q', 'worker');
-      await source.onWorker('swarm', 'join', '--token', token, `${inUrl(address)}:2377`);
-      await source.#startSsh();
+      await writeHome(home, hosts);
+      const others = hosts.filter((host) => host !== 'manager');
+      lab = await Lab.up({ workers, others, daemon: `${home.path}/daemon` });
+      const source = new DockerSource(lab, home);
+      await source.#connect(hosts);
       return source;
     } catch (error) {
-      await source.down();
+      await lab?.down();
+      home.remove();
       throw error;
     }
   }
@@ -50,12 +52,16 @@ export class DockerSource {
     this.#home.remove();
   }
 
+  dockerOn(host: DockerHost, ...args: string[]): Promise<string> {
+    return this.lab.exec(host, `${this.#home.path}/host-bin/docker`, ...args);
+  }
+
   docker(...args: string[]): Promise<string> {
-    return this.lab.exec('manager', this.#cli, ...args);
+    return this.dockerOn('old-manager', ...args);
   }
 
   onWorker(...args: string[]): Promise<string> {
-    return this.lab.exec('worker-1', this.#cli, ...args);
+    return this.dockerOn('old-worker', ...args);
   }
 
   /** Waits until each service runs all its tasks. */
@@ -75,12 +81,11 @@ export class DockerSource {
   /** The words that run a command on the laptop, through the lab's client. */
   onLaptop(...command: string[]): string[] {
     const { path } = this.#home;
-    const bin = `${path}/bin:${this.#target.file('manager', 'bin')}:${process.env['PATH']}`;
     const env = [
-      `PATH=${bin}`,
+      `PATH=${path}/bin:${this.lab.file('manager', 'bin')}:${process.env['PATH']}`,
       `HOME=${path}`,
       `XDG_RUNTIME_DIR=${path}`,
-      `SWARM_HOST=${this.#target.socket('manager')}`,
+      `SWARM_HOST=${this.lab.socket('manager')}`,
     ];
     return ['env', '-C', path, ...env, ...command];
   }
@@ -98,31 +103,13 @@ export class DockerSource {
     return outputOf(await this.lab.client(...this.onLaptop('sh', '-ec', script)), 0);
   }
 
-  /** Runs the commands that an import printed as the way back. */
-  async goBack(output: string): Promise<void> {
-    const commands = new Set(lines(output).filter((line) => line.startsWith('  docker service')));
-    assert.notEqual(commands.size, 0, output);
-    for (const command of commands)
-      outputOf(
-        await this.lab.client(...this.onLaptop('ssh', 'old-manager', command, '--detach')),
-        0,
-      );
-  }
-
-  async #startSsh(): Promise<void> {
+  async #connect(hosts: readonly DockerHost[]): Promise<void> {
     const { lab } = this;
-    const home = this.#home;
-    const { path } = home;
-    for (const name of ['host', 'user'])
-      execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', `${path}/${name}`]);
-    home.write('passwd', `root:*:0:0::${path}:/bin/sh\nsshd:*:65534:65534::/run/sshd:/bin/false\n`);
-    home.write('known_hosts', `* ${home.read('host.pub')}`);
-    home.write(
+    const { path } = this.#home;
+    this.#home.write(
       'ssh_config',
-      `Host old-manager
-  HostName ${lab.address('manager')}
+      `${hosts.map((host) => `Host ${host}\n  HostName ${lab.address(host)}`).join('\n')}
 Host old-worker
-  HostName ${lab.address('worker-1')}
   ProxyJump old-manager
 Host *
   BatchMode yes
@@ -130,28 +117,55 @@ Host *
   UserKnownHostsFile ${path}/known_hosts
 `,
     );
-    home.write(
-      'sshd_config',
-      `HostKey ${path}/host
-AuthorizedKeysFile ${path}/user.pub
-StrictModes no
-PidFile none
-SetEnv PATH=${dirname(this.#cli)}:/usr/bin:/bin DOCKER_HOST=unix:///run/swarm/swarmd.sock
-`,
-    );
-    // ssh finds its configuration through /etc/passwd, not HOME.
-    home.write('bin/ssh', `#!/bin/sh\nexec /usr/bin/ssh -F ${path}/ssh_config "$@"\n`);
-    chmodSync(`${path}/bin/ssh`, 0o755);
-    for (const host of lab.hosts) {
-      const allowed = `AllowUsers=root@${host === 'manager' ? '*' : lab.address('manager')}`;
-      const sshd = [programPath('sshd', PINNED), '-f', `${path}/sshd_config`, '-o', allowed];
-      await lab.exec(host, 'sh', '-c', START_SSHD, `${path}/passwd`, ...sshd);
-    }
-    await converges(() => this.shell('ssh old-worker true'));
+    if (!hosts.includes('old-manager')) return;
+    const address = lab.address('old-manager');
+    await this.docker('swarm', 'init', '--advertise-addr', address);
+    const token = await this.docker('swarm', 'join-token', '-q', 'worker');
+    await this.onWorker('swarm', 'join', '--token', token, `${inUrl(address)}:2377`);
   }
 }
 
-function outputOf({ code, stdout, stderr }: CommandResult, status: number): string {
+/** The keys, configuration and programs of the laptop and the hosts. */
+async function writeHome(home: ProjectDirectory, hosts: readonly DockerHost[]): Promise<void> {
+  const { path } = home;
+  const { cli, daemon } = await fetchDocker();
+  const program = (name: string, script: string) => {
+    home.write(name, `#!/bin/sh\n${script}\n`);
+    chmodSync(`${path}/${name}`, 0o755);
+  };
+  for (const name of ['host', 'user'])
+    execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', `${path}/${name}`]);
+  home.write('passwd', `root:*:0:0::${path}:/bin/sh\nsshd:*:65534:65534::/run/sshd:/bin/false\n`);
+  home.write('known_hosts', `* ${home.read('host.pub')}`);
+  home.write(
+    'sshd_config',
+    `HostKey ${path}/host
+AuthorizedKeysFile ${path}/user.pub
+StrictModes no
+PidFile none
+SetEnv PATH=${path}/host-bin:/usr/bin:/bin
+`,
+  );
+  // ssh finds its configuration through /etc/passwd, not HOME.
+  program('bin/ssh', `exec /usr/bin/ssh -F ${path}/ssh_config "$@"`);
+  program('docker/cli-plugins/docker-compose', `exec ${PINNED}/docker-compose "$@"`);
+  program(
+    'host-bin/docker',
+    `DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=${path}/docker DOCKER_BUILDKIT=0 exec ${cli} "$@"`,
+  );
+  program(
+    'sshd',
+    `[ "$(hostname)" != old-worker ] || set -- "$@" -o DenyUsers=root@${CLIENT_ADDRESS}
+exec ${programPath('sshd', PINNED)} "$@"`,
+  );
+  program(
+    'daemon',
+    `case $(hostname) in ${hosts.join('|')}) exec ${BOOT} ${path} ${path}/sshd ${daemon} "$@" ;; esac
+exec swarmd "$@"`,
+  );
+}
+
+export function outputOf({ code, stdout, stderr }: CommandResult, status: number): string {
   const output = `${stdout}\n${stderr}`;
   assert.equal(code, status, output);
   return output;

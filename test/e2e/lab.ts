@@ -31,6 +31,8 @@ export const QUICK = ['--update-monitor', '100ms', '--stop-signal', 'KILL'] as c
 export interface LabOptions {
   readonly managers?: number;
   readonly workers?: number;
+  /** The names of further hosts, which stay outside the swarm. */
+  readonly others?: readonly string[];
   /** The state of each host is on a file system of this size, such as `96m`. */
   readonly disk?: string;
   /** Each daemon has a clock that can be set. */
@@ -71,6 +73,7 @@ export class Lab {
   static readonly #started = new Map<string, NodeJS.ProcessEnv>();
   readonly name: string;
   readonly hosts: readonly string[];
+  readonly #others: readonly string[];
   readonly #env: NodeJS.ProcessEnv;
 
   private constructor(hosts: readonly string[], options: LabOptions) {
@@ -81,6 +84,7 @@ export class Lab {
       ...(options.daemon && { SWARM_LAB_DAEMON: options.daemon }),
     };
     this.hosts = hosts;
+    this.#others = options.others ?? [];
   }
 
   static up(options: LabOptions = {}): Promise<Lab> {
@@ -99,6 +103,7 @@ export class Lab {
       initFlags = [],
     } = options;
     const args = ['up', '--managers', `${managers}`, '--workers', `${workers}`, '--bare'];
+    for (const name of options.others ?? []) args.push('--host', name);
     if (disk) args.push('--disk', disk);
     if (options.clocks) args.push('--clocks');
     if (options.checkout) args.push('--checkout', options.checkout);
@@ -141,11 +146,11 @@ export class Lab {
 
   /** Of the hosts in the order they were started. */
   address(host: string): string {
-    return IS_IPV6 ? this.ipv6Address(host) : `192.168.77.${11 + this.hosts.indexOf(host)}`;
+    return IS_IPV6 ? this.ipv6Address(host) : `192.168.77.${this.#number(host)}`;
   }
 
   ipv6Address(host: string): string {
-    return `fd77::${11 + this.hosts.indexOf(host)}`;
+    return `fd77::${this.#number(host)}`;
   }
 
   socket(host: string): string {
@@ -301,6 +306,10 @@ export class Lab {
       const remote = `${inUrl(this.address(this.manager))}:2377`;
       await this.swarmctl(host, 'join', '--token', token, '--advertise-addr', address, remote);
     }
+  }
+
+  #number(host: string): number {
+    return 11 + [...this.hosts, ...this.#others].indexOf(host);
   }
 
   #script(args: readonly string[], stdin = ''): Promise<CommandResult> {

@@ -1,18 +1,17 @@
 // @covers swarmctl/cluster/migrate manager/workloads/secrets
-// @needs sshd
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';
-import { DockerSource } from '../docker-source.ts';
-import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { DOCKER_SWARM, DockerSource } from '../docker-source.ts';
+import { converges, image, type Lab, lines, noLab } from '../lab.ts';
 
 /** The kinds of data, secrets and images that an import from Docker meets, and its failures. */
 const skip = noLab;
 const BUSYBOX = image('busybox');
 const SLEEP = ['sleep', '9999'];
-const ON_WORKER = ['--constraint', 'node.hostname==worker-1'];
+const ON_WORKER = ['--constraint', 'node.hostname==old-worker'];
 const CUTOVER = ['--yes', '--stop-source'];
 const BINARY = Buffer.from(Array.from({ length: 512 }, (_, i) => i % 256));
 const FILL =
@@ -40,8 +39,8 @@ const create = (name: string, ...args: string[]) =>
 
 before(async () => {
   if (skip) return;
-  lab = await Lab.up({ workers: 2 });
-  old = await DockerSource.up(lab);
+  old = await DockerSource.up(DOCKER_SWARM, 2);
+  lab = old.lab;
   // An image that only the worker has, with a volume and without `cat`.
   await old.onWorker('run', '--name', 'base', '--network', 'none', BUSYBOX, 'rm', '/bin/cat');
   await old.onWorker('commit', '-c', 'VOLUME /data', 'base', image('local:1'));
@@ -51,7 +50,7 @@ before(async () => {
 });
 after(async () => {
   project.remove();
-  await Promise.all([old?.down(), lab?.down()]);
+  await old?.down();
 });
 
 test('lone services, a finished job and an unused secret, onto another node', {
@@ -59,8 +58,6 @@ test('lone services, a finished job and an unused secret, onto another node', {
 }, async () => {
   await create('lone', ...ON_WORKER, '--secret', 'key', image('local:1'), ...SLEEP);
   const socket = 'type=bind,src=/run/docker.sock,dst=/var/run/docker.sock';
-  for (const host of old.lab.hosts)
-    await old.lab.exec(host, 'ln', '-s', 'swarm/swarmd.sock', '/run/docker.sock');
   await create(
     'agent',
     '--mode',
@@ -82,7 +79,7 @@ test('lone services, a finished job and an unused secret, onto another node', {
   for (const name of ['lone', 'agent']) await old.exec(name, 'sh', '-c', FILL);
   const files = await old.exec('lone', 'sh', '-c', LIST);
 
-  const output = await old.migrate(0, ...CUTOVER, '--node', 'worker-1=worker-2');
+  const output = await old.migrate(0, ...CUTOVER, '--node', 'old-worker=worker-2');
   assert.deepEqual(lines(await swarmctl('service', 'ls', '--format', '{{.Name}}')), [
     'agent',
     'lone',
@@ -99,7 +96,10 @@ test('lone services, a finished job and an unused secret, onto another node', {
     );
   assert.doesNotMatch(await old.docker('service', 'ls'), /helper/);
 
-  await old.goBack(output);
+  for (const command of new Set(
+    lines(output).filter((line) => line.startsWith('  docker service')),
+  ))
+    await old.shell(`ssh old-manager ${JSON.stringify(command)} --detach`);
   await old.runs('lone', 'agent');
   for (const name of ['lone', 'agent']) assert.equal(await old.exec(name, 'sh', '-c', LIST), files);
   assert.match(await old.migrate(1, ...CUTOVER, '--service', 'lone'), /also runs at the source/);
@@ -144,7 +144,7 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
   await old.runs('notes_app');
   assert.equal(await old.exec('notes_app', 'sh', '-c', LIST), files);
 
-  const killed = old.lab.client(
+  const killed = lab.client(
     'sh',
     '-c',
     'echo $$ >"$0"; exec "$@"',
@@ -172,7 +172,7 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
 
 test('a service never starts on an empty host path', { skip }, async () => {
   const fill = 'mkdir -p /srv/files && echo kept >/srv/files/file';
-  await old.lab.exec('worker-1', 'sh', '-c', fill);
+  await lab.exec('old-worker', 'sh', '-c', fill);
   await create(
     'files',
     '--constraint',
@@ -187,7 +187,7 @@ test('a service never starts on an empty host path', { skip }, async () => {
   const provided = [...flags, '--use-existing', '/srv/files'];
   assert.match(
     await old.migrate(1, ...flags),
-    /BLOCKED: files mounts the host path worker-1:\/srv\/files/,
+    /BLOCKED: files mounts the host path old-worker:\/srv\/files/,
   );
   assert.match(await old.migrate(1, ...provided), /BLOCKED: .*First stop the writer/);
   assert.match(await old.migrate(1, ...flags, '--no-start'), /service files: not started/);
@@ -229,7 +229,7 @@ test('replicas keep their own volumes, and an unused volume is copied once', { s
   const ids = [await idOf(1), await idOf(2)];
   const inArchive = ['run', '--rm', '--network', 'none', '-v', 'archive:/data', BUSYBOX];
   await old.onWorker(...inArchive, 'touch', '/data/old');
-  const flags = [...CUTOVER, '--service', 'pair', '--volume', 'worker-1/archive'];
+  const flags = [...CUTOVER, '--service', 'pair', '--volume', 'old-worker/archive'];
   await old.migrate(0, ...flags);
   for (const [index, id] of ids.entries())
     assert.deepEqual(lines(await exec(`pair.${index + 1}`, 'cat', '/slot/id', '/node/id')), [
@@ -257,17 +257,17 @@ test('a taken port, a wrong node and a crashing service fail the import', { skip
   );
   const sockets = [
     '--from',
-    old.lab.socket('manager'),
+    lab.socket('old-manager'),
     '--source-node',
-    `worker-1=${old.lab.socket('worker-1')}`,
+    `old-worker=${lab.socket('old-worker')}`,
   ];
   assert.match(
     await old.migrate(1, ...sockets, '--service', 'port', '--dry-run'),
     /BLOCKED: .*8080/,
   );
   assert.match(
-    await old.migrate(1, '--source-node', 'worker-1=old-manager'),
-    /is another machine, manager/,
+    await old.migrate(1, '--source-node', 'old-worker=old-manager'),
+    /is another machine, old-manager/,
   );
   assert.match(await old.migrate(1, '--from', 'ssh://old-worker'), /not an active swarm manager/);
   await create('crash', '--restart-delay', '1s', BUSYBOX, 'false');

@@ -1,14 +1,12 @@
 // @covers swarmctl/cluster/migrate
-// @needs sshd
 
 import assert from 'node:assert/strict';
-import { cpSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { pushDebianImage } from '../debian-image.ts';
-import { DockerSource } from '../docker-source.ts';
-import { converges, image, Lab, lines, noLab } from '../lab.ts';
+import { DOCKER_SWARM, DockerSource } from '../docker-source.ts';
+import { converges, image, type Lab, lines, noLab } from '../lab.ts';
 
 /** One stack moves in from Docker 26.1 over ssh, and back. Each test continues where the last ended. */
 const skip = noLab;
@@ -38,12 +36,9 @@ async function moreRows(): Promise<void> {
 
 before(async () => {
   if (skip) return;
-  lab = await Lab.up({ workers: 1 });
-  old = await DockerSource.up(lab);
-  const postgres = await pushDebianImage(old.lab, 'postgres');
-  // Each lab has its own registry, at the same address.
-  const registryOf = (one: Lab) => resolve(one.file('manager', '../../registry'));
-  cpSync(registryOf(old.lab), registryOf(lab), { recursive: true });
+  old = await DockerSource.up(DOCKER_SWARM, 1);
+  lab = old.lab;
+  const postgres = await pushDebianImage(lab, 'postgres');
   project.write('password', PASSWORD);
   project.write('index.html', 'the shop');
   // dnsrr and host ports, because Docker's VIPs need a kernel with IPVS.
@@ -79,10 +74,10 @@ before(async () => {
     secrets: { password: { file: './password' } },
     configs: { page: { file: './index.html' } },
   });
-  await old.docker('node', 'update', '--label-add', 'disk=ssd', 'worker-1');
+  await old.docker('node', 'update', '--label-add', 'disk=ssd', 'old-worker');
   await old.docker('volume', 'create', 'shop_data');
   await old.docker('stack', 'deploy', '-c', project.file, 'shop');
-  const dsn = `DB=host=${old.lab.address('worker-1')} user=shop password=${PASSWORD} connect_timeout=5`;
+  const dsn = `DB=host=${lab.address('old-worker')} user=shop password=${PASSWORD} connect_timeout=5`;
   await old.docker(
     'run',
     '-d',
@@ -103,18 +98,18 @@ before(async () => {
 });
 after(async () => {
   project.remove();
-  await Promise.all([old?.down(), lab?.down()]);
+  await old?.down();
 });
 
 test('the plan comes first, and changes nothing', { skip }, async () => {
   assert.match(await old.docker('version', '--format', '{{.Server.Version}}'), /^26\.1\./);
   const plan = await old.migrate(0, '--dry-run');
   assert.doesNotMatch(plan, /copy image|Warning/);
-  assert.match(plan, /copy volume worker-1\/shop_data to worker-1\/shop_data/);
-  assert.match(plan, /volume manager\/shop_data: shop_db uses the one on worker-1/);
+  assert.match(plan, /copy volume old-worker\/shop_data to worker-1\/shop_data/);
+  assert.match(plan, /volume old-manager\/shop_data: shop_db uses the one on old-worker/);
   const formerName = old.onLaptop('swarmctl', 'import', '--from', 'ssh://old-manager', '--dry-run');
-  const { stdout } = await old.lab.client(...formerName);
-  assert.match(stdout, /copy volume worker-1\/shop_data to worker-1\/shop_data/);
+  const { stdout } = await lab.client(...formerName);
+  assert.match(stdout, /copy volume old-worker\/shop_data to worker-1\/shop_data/);
   assert.match(await old.migrate(1, '--stop-source'), /use --yes/);
   assert.equal(await swarmctl('secret', 'ls', '-q'), '');
   assert.equal(await swarmctl('--cluster', 'volume', 'ls', '-q'), '');
