@@ -1,10 +1,13 @@
 // Suggests routes for Traefik's labels. It applies none, since Traefik may still publish ports 80 and 443.
 
 import type { ServiceSpec } from '../../../../common/api/docker/objects.ts';
-import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { groupBy } from '../../../../common/base/group-by.ts';
 import { shellWord, splitOnce } from '../../../../common/base/text.ts';
 import { parseRoute } from '../../../../common/edge/routes/parse.ts';
+import { apiSubject } from '../../../../common/remedies/subject.ts';
+import { ROUTES_KEY } from '../../../compose/routes.ts';
 import { listed, unique } from './scope.ts';
+import { type Exposure, exposureOf } from './traefik-entry-points.ts';
 
 /** By lower-case key. */
 type Labels = ReadonlyMap<string, string>;
@@ -13,6 +16,8 @@ interface Router {
   readonly rule: string;
   /** `HOST` or `HOST/PATH`; empty unless the rule is simple. */
   readonly addresses: readonly string[];
+  /** In lower case; empty for the default ones. */
+  readonly entryPoints: readonly string[];
   readonly port: string | undefined;
   readonly protocol: string;
   readonly stripped: readonly string[];
@@ -20,10 +25,9 @@ interface Router {
   readonly others: readonly string[];
 }
 
-export function routeSuggestions(
-  { Name = '', Labels = {} }: ServiceSpec,
-  _all: readonly ServiceSpec[] = [],
-): string[] {
+/** `all` has every service of the source, for Traefik's own. */
+export function routeSuggestions(spec: ServiceSpec, all: readonly ServiceSpec[] = []): string[] {
+  const { Name = '', Labels = {} } = spec;
   const labels = new Map(Object.entries(Labels).map(([key, value]) => [key.toLowerCase(), value]));
   if (labels.get('traefik.enable') === 'false') return [];
   const routers = [...labels].flatMap(([key, rule]) => {
@@ -32,21 +36,9 @@ export function routeSuggestions(
     const [, prefix] = /^(traefik(?:\.[^.]+)?)\.frontend\.rule$/.exec(key) ?? [];
     return prefix ? legacyRouter(labels, prefix, rule) : [];
   });
-  const flags = unique(routers.flatMap(routesOf)).map((route) => `--route-add ${shellWord(route)}`);
-  const others = unique(routers.flatMap((router) => router.others));
-  const file = Labels[STACK_LABEL]
-    ? ', add these routes to x-routes in the Compose file, and until its next deploy run'
-    : '';
-  const caveat =
-    others.length > 0
-      ? ` (first add options for ${listed(others)}, which may restrict access)`
-      : '';
+  const routed = routers.filter((router) => routesOf(router).length > 0);
   return [
-    ...(flags.length > 0
-      ? [
-          `to replace Traefik${caveat}${file}: swarmctl service update ${flags.join(' ')} ${shellWord(Name)}`,
-        ]
-      : []),
+    ...(routed.length > 0 ? [suggestion(spec, routed, all)] : []),
     ...routers
       .filter((router) => routesOf(router).length === 0)
       .map(
@@ -54,6 +46,44 @@ export function routeSuggestions(
           `${Name}: no route is suggested for ${rule}, which is not a plain host rule with a port. Keep Traefik for it.`,
       ),
   ];
+}
+
+function suggestion(
+  spec: ServiceSpec,
+  routers: readonly Router[],
+  all: readonly ServiceSpec[],
+): string {
+  const byExposure = groupBy(routers, ({ entryPoints }) => exposureOf(entryPoints, all));
+  const routesWith = (exposure: Exposure) =>
+    unique(byExposure.get(exposure)?.flatMap(routesOf) ?? []);
+  const pointsWith = (exposure: Exposure) =>
+    listed(
+      unique(
+        byExposure
+          .get(exposure)
+          ?.flatMap(({ entryPoints }) => (entryPoints.length > 0 ? entryPoints : 'default')) ?? [],
+      ),
+    );
+  const open = routesWith('public');
+  const restricted = routesWith('private').filter((route) => !open.includes(route));
+  const unknown = routesWith('unknown').filter((route) => !restricted.includes(route));
+  const others = unique(routers.flatMap((router) => router.others));
+  const caveats = [
+    others.length > 0 && `first add options for ${listed(others)}, which may restrict access`,
+    restricted.length > 0 &&
+      `Traefik's ${pointsWith('private')} entry point is not public on port 80 or 443, so replace CIDR with its clients`,
+    unknown.length > 0 &&
+      `routes are public: if Traefik's ${pointsWith('unknown')} entry point is restricted, add allow=CIDR`,
+  ].filter(Boolean);
+  // The placeholder is invalid, so an unedited paste publishes nothing.
+  const routes = unique([...open, ...unknown, ...restricted.map((route) => `${route},allow=CIDR`)]);
+  const purpose = `to replace Traefik${caveats.length > 0 ? ` (${caveats.join('; ')})` : ''}`;
+  // The next deploy of a file would remove a route that a flag added.
+  const key = spec.Labels?.['com.docker.compose.service'] ?? apiSubject(spec).file?.key;
+  if (key)
+    return `${purpose}, add to service ${key} in the Compose file, and deploy: ${ROUTES_KEY}: ${JSON.stringify(routes).replaceAll('$', () => '$$')}`;
+  const flags = routes.map((route) => `--route-add ${shellWord(route)}`);
+  return `${purpose}: swarmctl service update ${flags.join(' ')} ${shellWord(spec.Name ?? '')}`;
 }
 
 function routesOf({ addresses, port = '', protocol, stripped }: Router): string[] {
@@ -90,6 +120,7 @@ function modernRouter(labels: Labels, prefix: string, rule: string): Router {
   return {
     rule,
     addresses: modernAddresses(rule.replace(/\s/g, '')),
+    entryPoints: commaList(labels.get(`${prefix}.entrypoints`)?.toLowerCase()),
     port: setting('services', service, 'loadbalancer.server.port'),
     protocol: setting('services', service, 'loadbalancer.server.scheme') ?? 'http',
     stripped: middlewares.flatMap(prefixes),
@@ -121,6 +152,11 @@ function legacyRouter(labels: Labels, prefix: string, rule: string): Router {
   return {
     rule,
     addresses: addressesOf(terms.map(([name, values]) => [name.replace(/Strip$/, ''), values])),
+    entryPoints: commaList(
+      (
+        labels.get(`${prefix}.frontend.entrypoints`) ?? labels.get('traefik.frontend.entrypoints')
+      )?.toLowerCase(),
+    ),
     port: labels.get(`${prefix}.port`) ?? labels.get('traefik.port'),
     protocol: labels.get(`${prefix}.protocol`) ?? 'http',
     stripped: commaList(terms.find(([name]) => name === 'PathPrefixStrip')?.[1]),

@@ -44,3 +44,57 @@ test('no route is wider than its rule', () => {
     /login@file, which may restrict access/,
   );
 });
+
+test("a file's service gets x-routes, and no flag", () => {
+  for (const label of ['com.docker.stack.namespace', 'com.docker.compose.service'])
+    assert.match(
+      modern('Host(`a.test`)', { [label]: 'web' }),
+      /service web in the Compose file, and deploy: x-routes: \["a\.test:80"\]$/,
+    );
+});
+
+test('a route is public without a remark only if its entry point is', () => {
+  const Ports = [
+    { TargetPort: 8000, PublishedPort: 80 },
+    { TargetPort: 8443, PublishedPort: 443, HostAddresses: ['10.0.0.1'] },
+    { TargetPort: 9000, PublishedPort: 9000 },
+  ];
+  const exposure = (names: string, ...containers: object[]) => {
+    const Labels = {
+      'traefik.http.routers.r.rule': 'Host(`a.test`)',
+      'traefik.http.routers.r.entryPoints': names,
+      'traefik.http.services.s.loadbalancer.server.port': '80',
+      'traefik.frontend.rule': 'Host:b.test',
+      'traefik.frontend.entryPoints': names,
+      'traefik.port': '80',
+    };
+    const all = containers.map((one) => ({
+      TaskTemplate: { ContainerSpec: { Image: 'traefik:v3', ...one } },
+      EndpointSpec: { Ports },
+    }));
+    const text = routeSuggestions({ Name: 'web', Labels, TaskTemplate: {} }, all).join();
+    if (routesIn(text) === 'a.test:80,allow=CIDR b.test:80,allow=CIDR') return 'private';
+    return text.includes('routes are public') ? 'unknown' : 'public';
+  };
+  const web = (address: string, ...more: string[]) => ({
+    Args: [`--entryPoints.web.address=${address}`, ...more],
+  });
+  const vpn = ['--entrypoints.vpn.address', ':81', '--entrypoints.vpn.asDefault'];
+  for (const [expected, names, ...containers] of [
+    ['public', 'Web,vpn', web(':8000', ...vpn)],
+    ['public', '', web(':8000')],
+    ['public', 'web', { Env: ['TRAEFIK_ENTRYPOINTS_WEB_ADDRESS=:8000'] }],
+    ['public', '', { Args: ['--entryPoints=Name:http Address::8000'] }],
+    ['private', '', web(':8000', ...vpn)],
+    ['private', 'web', web(':8443')],
+    ['private', 'web', web(':9000')],
+    ['private', 'web', web('127.0.0.1:8000')],
+    ['private', 'vpn', { Args: ['--entryPoints=Name:vpn Address::81'] }],
+    ['unknown', 'web'],
+    ['unknown', 'other', web(':8000')],
+    ['unknown', 'web', web(':8000'), web(':81')],
+    ['unknown', 'web', web(':8000', '--configFile=/t.yml')],
+    ['unknown', 'web', web(':8000', '--entrypoints.web.http.middlewares=office@file')],
+  ] as const)
+    assert.equal(exposure(names, ...containers), expected, JSON.stringify([names, containers]));
+});
