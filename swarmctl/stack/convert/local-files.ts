@@ -1,7 +1,9 @@
 /** Reads the files of a relative bind mount, which travel to the nodes as configs and secrets. */
+
 import { basename, dirname, join, posix } from 'node:path';
+import { SwarmError } from '../../../common/base/errors.ts';
 import { BIND_COPY_LIMITS } from '../../../common/limits/bind-copies.ts';
-import { checkLimit } from '../../../common/limits/limit.ts';
+import { type Limit, limitExceeded } from '../../../common/limits/limit.ts';
 import type { FileInfo } from '../../base/disk-files.ts';
 import { isOutside, isWithin, relativePosix } from '../../base/platform/paths.ts';
 import { warnOfCrlfScript } from './crlf-scripts.ts';
@@ -13,6 +15,16 @@ import { nameForPath } from './values.ts';
 export interface LocalFile {
   readonly path: string;
   readonly info: FileInfo;
+}
+
+/** The files at `path` cannot travel with a deploy. */
+export class UncopyableError extends SwarmError {
+  readonly path: string;
+
+  constructor(path: string, message: string) {
+    super('SWM_INVALID_ARGUMENT', message);
+    this.path = path;
+  }
 }
 
 /** A path as it is written in the project: `./data`. */
@@ -47,21 +59,28 @@ export function walk(
   report: Report,
 ): LocalFile[] {
   const shown = shownPath(stack, root.path);
+  const check = (limit: Limit, field: string, value: number) => {
+    if (value > limit.max)
+      throw new UncopyableError(root.path, limitExceeded(limit, field, value).message);
+  };
   const queue = [root];
   let bytes = 0;
   for (const { path, info } of queue) {
     if (info.kind === 'file') {
       bytes += info.size;
-      const limit = { ...DATA_LIMITS[kindOf(info)], hint: BIND_COPY_LIMITS.bytes.hint };
-      checkLimit(limit, relativePosix(dirname(root.path), path), info.size);
-      checkLimit(BIND_COPY_LIMITS.bytes, shown, bytes);
+      const limit = {
+        ...DATA_LIMITS[kindOf(info)],
+        subject: 'size of a file in a relative bind mount',
+      };
+      check(limit, relativePosix(dirname(root.path), path), info.size);
+      check(BIND_COPY_LIMITS.bytes, shown, bytes);
       if (info.mode & 0o111) warnOfCrlfScript(stack, path, report);
       continue;
     }
     const names = stack.files
       .list(path)
       .filter((name) => name !== '.git' && includes(join(path, name)));
-    checkLimit(BIND_COPY_LIMITS.entries, shown, queue.length - 1 + names.length);
+    check(BIND_COPY_LIMITS.entries, shown, queue.length - 1 + names.length);
     for (const child of names.sort().map((name) => join(path, name))) {
       const found = stack.files.stat(child);
       // A link that leaves the directory would send out a file that the mount does not expose.

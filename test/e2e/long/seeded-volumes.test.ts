@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { chownSync, rmSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
+import { parse } from 'yaml';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, lines, noLab } from '../lab.ts';
@@ -116,6 +117,33 @@ describe('seeded volumes', { skip: noLab }, () => {
     assert.match(await deploy(), /WARNING: seed conflict: .* \.\/data\/state/);
     assert.equal(await run('api', 'cat /data/state /data/.state.swarm-new'), 'own two');
     assert.match(await swarmctl('why app_api || true'), /seed conflict/);
+  });
+
+  test("the commands of a refusal bring a large bind's data in", async () => {
+    const [directory, file] = ["it's a \\new; `dir`", '-large file'];
+    for (const name of [`${directory}/data`, file]) {
+      project.write(name, 'x'.repeat(3_000_000));
+      chownSync(`${project.path}/${name}`, 70, 71);
+    }
+    project.compose({ services: { large: service([`./${directory}:/dir`, `./${file}:/file`]) } });
+    const refusal = (
+      await lab.trySwarmctl(lab.manager, 'stack', 'deploy', '-f', project.file, 'app')
+    ).stderr;
+    const printed = (pattern: RegExp) =>
+      Array.from(refusal.matchAll(pattern), ([, text = '']) => text);
+    for (const command of printed(/sudo (tar .*)/g))
+      await lab.exec(lab.manager, 'sh', '-c', command.replace('NODE', 'worker-1'));
+    project.compose({
+      services: {
+        large: service(printed(/this mount with: (.*)/g).map((text) => JSON.parse(text))),
+      },
+      volumes: parse(printed(/top-level volumes: (.*)/g).join('\n')),
+    });
+    await deploy('--prune');
+    assert.equal(
+      await run('large', 'stat -c %u:%g:%s /dir/data /file'),
+      '70:71:3000000 70:71:3000000',
+    );
   });
 });
 

@@ -27,6 +27,12 @@ export interface BindLayout {
   readonly deployed: ReadonlyMap<string, { readonly isSeeded: boolean }>;
 }
 
+/** `report` is that of the bind. */
+export interface BindScope extends ServiceScope {
+  readonly layout: BindLayout;
+  readonly bind: Compose.Mount;
+}
+
 export function bindLayout(stack: StackScope): BindLayout {
   const { services } = stack.project;
   const binds = Object.entries({ ...stack.loaded.disabledServices, ...services })

@@ -6,7 +6,6 @@ import { compact } from '../../../../common/base/compact.ts';
 import { errorMessage, invalid, isSwarmError } from '../../../../common/base/errors.ts';
 import { SEED_LABEL } from '../../../../common/data/volume-policy.ts';
 import { isWithin, relativePosix } from '../../../base/platform/paths.ts';
-import type * as Compose from '../../../compose/project.ts';
 import type { FileMount } from '../files.ts';
 import {
   addContent,
@@ -18,15 +17,16 @@ import {
   shownPath,
   walk,
 } from '../local-files.ts';
-import { type ServiceScope, type StackScope, stackLabels } from '../scope.ts';
+import { type StackScope, stackLabels } from '../scope.ts';
 import {
-  type BindLayout,
+  type BindScope,
   hasVolumeOf,
   hasWritableTmpfs,
   isInImage,
   mayCreate,
   mountsOf,
 } from './bind-layout.ts';
+import { checkDatabases, withImportAdvice } from './local-data.ts';
 import { ownerSeed, pathInVolume, seedFiles, seedReferences } from './seeds.ts';
 
 export interface Mounted {
@@ -34,17 +34,15 @@ export interface Mounted {
   readonly copies?: readonly FileMount[];
 }
 
-/** `report` is that of the bind. */
-interface BindScope extends ServiceScope {
-  readonly layout: BindLayout;
-  readonly bind: Compose.Mount;
-}
-
 /**
  * The replacement of a relative bind mount: volumes, copies of the files, or nothing. `targets` are
  * those of all the container's mounts.
  */
 export function convertLocalBind(scope: BindScope, targets: readonly string[]): Mounted {
+  return withImportAdvice(scope, () => replacementOf(scope, targets));
+}
+
+function replacementOf(scope: BindScope, targets: readonly string[]): Mounted {
   const { stack, layout, bind, report } = scope;
   const source = resolve(bind.source ?? '');
   const shown = shownPath(stack, source);
@@ -167,6 +165,7 @@ function seedOf(scope: BindScope, root: string, subpath: string): FileMount[] {
   const deployed = layout.deployed.get(volume);
   try {
     const files = seedFiles(stack, layout, root, report);
+    if (!deployed?.isSeeded) checkDatabases(scope, files);
     const hasFiles = files.some((file) => file.info.kind === 'file' && !isPlaceholder(file));
     const hasDirectories = files.length > 1;
     // An emptied directory removes its files from the volume, but a missing one does not.
@@ -195,6 +194,7 @@ function copied(scope: BindScope, source: string, hidden: readonly string[]): Mo
     ? walk(stack, { path: source, info }, (path) => !hidden.includes(path), report)
     : [];
   const files = found.filter((file) => file.info.kind === 'file');
+  if (!bind.read_only && !scope.deployed) checkDatabases(scope, files);
   const copies = () =>
     files.map((file) =>
       copyOf(stack, file, posix.join(bind.target, relativePosix(source, file.path))),

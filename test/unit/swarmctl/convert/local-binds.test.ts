@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { BIND_COPY_LIMITS } from '../../../../common/limits/bind-copies.ts';
 import { expandTemplate, sampleScope } from '../../../../common/workloads/tasks/template.ts';
 import { diskFiles } from '../../../../swarmctl/stack/convert/index.ts';
-import { convert, convertWeb, specOf } from './fixture.ts';
+import { convert, convertWeb, memoryFiles, specOf } from './fixture.ts';
 
 test('a file becomes a config that services share', () => {
   const service = '{ image: a, volumes: [./site.conf:/etc/site.conf] }';
@@ -112,4 +112,38 @@ test('a loop of links is refused', (t) => {
   const { path, run } = onDisk(t);
   symlinkSync('.', path('self'));
   assert.throws(() => run(), /volumes\[0\]: .*(over the limit|ELOOP)/);
+});
+
+const COMMANDS =
+  /cluster migrate --from ssh:\/\/HOST --compose\n.*\n +sudo tar .* -C \/app\/x \. \| swarmctl volume import NODE\/(\S+)\n.*"\1:\/x(:ro)?"\n.* \1: \{ external: true \}$/;
+
+test('data that is too large or unreadable gets the commands that bring it in', () => {
+  const readable = memoryFiles({ 'x/a/b': 'b' });
+  const denying = (method: keyof typeof readable, denied: string) => ({
+    ...readable,
+    [method]: (path: string, max: number) => {
+      if (path !== denied) return readable[method](path, max);
+      throw Object.assign(new Error('EACCES'), { code: 'EACCES', syscall: method, path });
+    },
+  });
+  for (const files of [
+    memoryFiles({ 'x/a': 'a'.repeat(2_000_000) }),
+    denying('stat', '/app/x'),
+    denying('list', '/app/x'),
+    denying('list', '/app/x/a'),
+    denying('stat', '/app/x/a/b'),
+    denying('read', '/app/x/a/b'),
+  ])
+    for (const mode of ['rw', 'ro'])
+      assert.throws(() => convertWeb(`volumes: [./x:/x:${mode}]`, { files }), COMMANDS);
+});
+
+test('a small database is not taken for project files', () => {
+  const tree = { 'x/db': 'SQLite format 3\0rows' };
+  const warningsOf = (mount: string) => `${convertWeb(`volumes: [${mount}]`, { tree }).warnings}`;
+  for (const mount of ['./x:/x', './x/db:/db'])
+    assert.match(warningsOf(mount), /x\/db is a database file.*cluster migrate/);
+  assert.equal(warningsOf('./x:/x:ro'), '');
+  const open = { ...tree, 'x/db-wal': 'rows' };
+  assert.throws(() => convertWeb('volumes: [./x:/x]', { tree: open }), COMMANDS);
 });
