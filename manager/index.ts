@@ -203,6 +203,7 @@ export { lastCopyWarnings } from './nodes/membership/last-copies.ts';
 export { type AcceptApiTunnel, type ApiTunnel, TASK_ID_HEADER } from './server/api-tunnel.ts';
 export { type ControlApi, controlVia } from './server/operations.ts';
 export { stackVolumes } from './stacks/data/data-survey.ts';
+export { replacedDataWarnings } from './stacks/data/replaced-data.ts';
 export { sharedObjectWarnings } from './stacks/leftovers.ts';
 export { limitsReport } from './stacks/limits/report.ts';
 export { stackMembers } from './stacks/members.ts';

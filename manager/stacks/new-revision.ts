@@ -50,7 +50,7 @@ import { takenRoutesOf } from './plan/taken-routes.ts';
 import type { PlanContext } from './plan-context.ts';
 import { RolloutPolicy } from './policy/rollout-policy.ts';
 import type { Step } from './progress.ts';
-import { appendRevision, deploysOnDemand, splitContent } from './revisions.ts';
+import { appendRevision, deploysOnDemand, orphansIn, splitContent } from './revisions.ts';
 import { checkHosts, retainsRoutes, stackCertificateWarnings } from './routes.ts';
 import type { SiteComponents } from './site/ask.ts';
 import { toStored, withImprovements } from './site/baseline.ts';
@@ -243,7 +243,10 @@ function* rehearsal(
   if (!isRollback) yield* checkPolicies(planning.tx, tx, rollout.stack);
   // Only now, because a route may follow the certificate source of a service that is written later.
   warnings.push(...(yield* stackCertificateWarnings(tx, rollout.stack)));
-  const dataPlan = yield* planData(planning, tx);
+  const dataPlan = yield* planData(planning, tx, {
+    orphans: orphansIn(plan.content),
+    isAdmin: !spec.caller,
+  });
   return {
     ...dataPlan,
     warnings: [...warnings, ...dataPlan.warnings],

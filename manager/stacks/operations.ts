@@ -218,6 +218,7 @@ function planOnce(
       revision,
       changes,
       data: [],
+      replaced: [],
       warnings: [],
       ...(stored?.rollbackOf && { rollbackOf: stored.rollbackOf }),
     };
@@ -237,7 +238,7 @@ async function submit(
       authorizePlan(actor, nameOf(request.spec), request.plan),
     );
   }
-  const { data, schedule, warnings: rehearsed } = await rehearse(context, request);
+  const { data, replaced, schedule, warnings: rehearsed } = await rehearse(context, request);
   const baseRevision = revisionOf(stack);
   const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
   return {
@@ -247,6 +248,7 @@ async function submit(
     ...(request.rollbackOf && { rollbackOf: request.rollbackOf }),
     data,
     ...(schedule && { schedule }),
+    replaced,
     warnings: [...warnings, ...rehearsed],
   };
 }
@@ -265,7 +267,7 @@ async function startVerifying(context: StackContext, spec: StackSpec): Promise<v
 
 function unchanged(stack: Stack | undefined): StackPlanResponse {
   const revision = revisionOf(stack);
-  return { baseRevision: revision, revision, changes: [], data: [], warnings: [] };
+  return { baseRevision: revision, revision, changes: [], data: [], replaced: [], warnings: [] };
 }
 
 function refuseConflict(

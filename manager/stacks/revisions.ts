@@ -120,9 +120,11 @@ export function rollbackTarget({ revisions, spec }: Stack, number?: number): Sta
 export function orphansOf(tx: ReadTx, stack: Stack, revision: StackRevision): Set<string> {
   const restored = stack.revisions.find(({ number }) => number === revision.rollbackOf);
   if (restored) return orphansOf(tx, stack, restored);
-  const orphans = contentOf(tx, revision).entries.filter(
-    ({ action, isListed }) => action === Action.KEEP && !isListed,
-  );
+  return orphansIn(contentOf(tx, revision));
+}
+
+export function orphansIn({ entries }: StackContent): Set<string> {
+  const orphans = entries.filter(({ action, isListed }) => action === Action.KEEP && !isListed);
   return new Set(orphans.map(({ service }) => nameOf(service?.spec)));
 }
 

@@ -151,6 +151,8 @@ export interface StackPlan {
   readonly Changes: readonly StackChange[];
   /** Absent without writable mounts, below feature level 3, and if the request joined an earlier one. */
   readonly Data?: readonly StackData[];
+  /** Absent if there is none. Since 0.5.0. */
+  readonly ReplacedData?: readonly ReplacedData[];
   /** The services with a task that fits no node. Absent without `Schedule`, or if the leader predates 0.5.0. */
   readonly Unschedulable?: readonly { readonly Service: string; readonly Reason: string }[];
   readonly Warnings: readonly string[];
@@ -159,6 +161,16 @@ export interface StackPlan {
 /** `POST /services/plan` and `POST /services/{id}/plan`, which take the requests of create and update. */
 export interface ServicePlan extends Pick<StackPlan, 'Changes' | 'Warnings'> {
   readonly Name: string;
+}
+
+/** A path at which a service will no longer see its data. */
+export interface ReplacedData {
+  readonly Service: string;
+  readonly Target: string;
+  /** The volume or host path that keeps the data. */
+  readonly Source: string;
+  /** Also one of the plan's `Warnings`. */
+  readonly Message: string;
 }
 
 export type DataOutcome =

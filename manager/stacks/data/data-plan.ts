@@ -2,14 +2,12 @@
 
 import { type DataOutcome, RESEEDED_NOTE } from '../../../common/api/stacks/stack.ts';
 import type { Steps } from '../../../common/async/time-slices.ts';
-import { groupBy } from '../../../common/base/group-by.ts';
-import { truncatedList } from '../../../common/base/text.ts';
 import { seedsFiles } from '../../../common/data/volume-policy.ts';
 import { bindName, isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
 import type { Service, VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { type Mount, Mount_MountType as Type } from '../../../proto/gen/swarm/specs.ts';
-import type { StackData } from '../../../proto/gen/swarm/stacks.ts';
+import type { ReplacedData, StackData } from '../../../proto/gen/swarm/stacks.ts';
 import { isActive, isInvalid } from '../../model/nodes/nodes.ts';
 import { changesTasks } from '../../model/services/dirty.ts';
 import { hasClients, replicasOf } from '../../model/specs/modes.ts';
@@ -25,10 +23,8 @@ import {
 } from '../../model/volumes/local-volumes.ts';
 import { type LocatedVolume, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { manyWritersRemedy } from '../../model/volumes/many-writers.ts';
-import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
 import type { PlanContext } from '../plan-context.ts';
-import { serviceKey } from '../revisions.ts';
 import { checkPlacement } from './data-problems.ts';
 import {
   localCopies,
@@ -39,11 +35,19 @@ import {
   type SurveyedSlot,
   surveyData,
 } from './data-survey.ts';
-import { replacedDataWarnings } from './replaced-data.ts';
+import { formerStackWarnings } from './former-stack.ts';
+import { replacedData } from './replaced-data.ts';
 
 export interface DataPlan {
   readonly data: readonly StackData[];
+  readonly replaced: readonly ReplacedData[];
   readonly warnings: readonly string[];
+}
+
+interface DataRequest {
+  /** The services that stay although the file no longer has them. */
+  readonly orphans?: ReadonlySet<string>;
+  readonly isAdmin?: boolean;
 }
 
 /** What happens to one mount of one slot. */
@@ -59,19 +63,24 @@ type MountForecast = Forecast & Pick<StackData, 'source' | 'target'>;
 export function* planData(
   { tx, stack, hasVolumeRecords }: PlanContext,
   draft: ReadTx,
+  { orphans = new Set(), isAdmin = false }: DataRequest = {},
 ): Steps<DataPlan> {
-  if (!hasVolumeRecords) return { data: [], warnings: [] };
+  if (!hasVolumeRecords) return { data: [], replaced: [], warnings: [] };
   const before = yield* surveyData(tx, stack);
   const after = draft === tx ? before : yield* surveyData(draft, stack);
   const { max } = CLUSTER_LIMITS.plannedMounts;
-  const replaced = draft === tx ? [] : yield* replacedDataWarnings(before, after);
-  const warnings = [...replaced, ...(yield* checkPlacement(before, after))].slice(0, max);
-  if (before.services.length === 0) warnings.push(...(yield* formerStackWarnings(stack, after)));
+  const replaced = draft === tx ? [] : yield* replacedData(before, after, orphans);
+  const warnings = [
+    ...replaced.map(({ message }) => message),
+    ...(yield* checkPlacement(before, after)),
+  ].slice(0, max);
+  if (before.services.length === 0)
+    warnings.push(...(yield* formerStackWarnings(stack, after, isAdmin)));
   const data = yield* unmountedRows(before, after);
   for (const service of after.services)
     data.push(...(yield* serviceRows(draft, service, tx.get('service', service.service.id))));
   if (data.length > max) warnings.push(`the plan lists only ${max} of ${data.length} mounts`);
-  return { data: data.slice(0, max), warnings };
+  return { data: data.slice(0, max), replaced, warnings };
 }
 
 /** One row for the slots of a mount that have the same outcome. */
@@ -207,40 +216,6 @@ function placeOf(
     nodes: nodeNames(tx, copies).slice(0, CLUSTER_LIMITS.plannedNodes.max),
     nodeCount: copies.length,
   };
-}
-
-// A project's directory names its stack, and the stack names its volumes: after a rename, they start empty.
-
-const SHOWN = 3;
-
-/** For a new stack: warns of the volumes that the same services have under another stack's name. */
-function* formerStackWarnings(stack: string, survey: Survey): Steps<string[]> {
-  const { tx, services } = survey;
-  const mounted = yield* mountedData(survey);
-  const keys = new Set(services.map(({ name }) => serviceKey(stack, name)));
-  const left: VolumeClaim[] = [];
-  for (const claim of [...tx.all('claim')]) {
-    yield;
-    const { volume, stamp } = claim;
-    const former = stamp?.origin?.stack;
-    if (!former || former === stack || !volume.startsWith(`${former}_`)) continue;
-    if (mounted.has(volume) || copyState(claim) !== 'current' || stamp.isRemote) continue;
-    const successor = `${stack}${volume.slice(former.length)}`;
-    // The plan does not know the volumes of an image yet.
-    const startsEmpty = stamp.target
-      ? tx.find('claim', { slotVolumesOf: successor.slice(0, successor.lastIndexOf('.')) })
-          .length === 0
-      : mounted.has(successor) && tx.find('claim', { volume: successor }).length === 0;
-    if (startsEmpty && stamp.users.some(({ service }) => keys.has(serviceKey(former, service))))
-      left.push(claim);
-  }
-  return [...groupBy(left, ({ stamp }) => stamp?.origin?.stack ?? '')]
-    .sort(([a], [b]) => a.localeCompare(b))
-    .slice(0, SHOWN)
-    .map(([former, claims]) => {
-      const names = truncatedList(claims.map((claim) => claimName(tx, claim)).sort(), SHOWN);
-      return `stack ${stack} is new, and does not use the data of stack ${former} (${names}): if this is that project, deploy it with "-p ${former}", or add "name: ${former}" to the file`;
-    });
 }
 
 // What a plan says about the writers of a mount. Only for news, since every deploy prints its plan.

@@ -1,76 +1,198 @@
-// Warns of a new volume that takes the place of a service's data: the rollout succeeds without that data.
+// Finds the paths at which a change swaps a service's data for something else: the rollout would succeed without that data.
 
 import type { Steps } from '../../../common/async/time-slices.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { truncatedList } from '../../../common/base/text.ts';
 import { seedsFiles } from '../../../common/data/volume-policy.ts';
-import { cleanPath, isBindName } from '../../../common/data/volume-stamp.ts';
+import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { CLUSTER_LIMITS } from '../../../common/limits/cluster.ts';
-import type { Mount } from '../../../proto/gen/swarm/specs.ts';
-import { dataMounts, dataName, isOnNodeDisk } from '../../model/volumes/local-volumes.ts';
+import type { Service } from '../../../proto/gen/swarm/objects.ts';
+import type { ReplacedData } from '../../../proto/gen/swarm/stacks.ts';
+import { isRunning } from '../../model/tasks/tasks.ts';
+import { firstTask, isOnNodeDisk } from '../../model/volumes/local-volumes.ts';
 import { describeData } from '../../model/volumes/obstacles.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { localCopies, nodeNames, type Survey, type SurveyedSlot } from './data-survey.ts';
+import { localCopies, mountedData, nodeNames, type Survey } from './data-survey.ts';
+import {
+  type ContainerMounts,
+  isTmpfs,
+  locationOf,
+  type Mounted,
+  mountAt,
+  mountsOfSlot,
+} from './mounted-paths.ts';
+import { portableImage } from './same-project.ts';
 
-interface MountedData {
-  readonly name: string;
-  readonly target: string;
-  /** Undefined for a slot volume. */
-  readonly mount?: Mount;
+/** A container before and after a change. The names differ if its service is renamed. */
+interface Change {
+  readonly tx: ReadTx;
+  readonly before: ContainerMounts;
+  readonly after: ContainerMounts;
+  /** The data that the stack's services mount afterwards. */
+  readonly inUse: ReadonlyMap<string, unknown>;
+  /** The change comes from a Compose file. */
+  readonly hasFile: boolean;
 }
 
-/** One warning for each target of a service, about the first slot that it affects. */
-export function* replacedDataWarnings(before: Survey, after: Survey): Steps<string[]> {
-  const formerSlots = new Map(before.services.map(({ name, slots }) => [name, slots]));
-  const warnings = new Map<string, string>();
-  for (const { name, slots } of after.services) {
-    for (const [index, slot] of slots.entries()) {
-      const former = formerSlots.get(name)?.[index];
-      if (!former) break;
-      for (const { target, text } of replacements(before.tx, dataOf(former), dataOf(slot))) {
-        const key = `${name} ${target}`;
-        if (!warnings.has(key)) warnings.set(key, `service ${name}: ${text}`);
+type Data = Mounted & { readonly name: string };
+
+/** Host files that projects often mount without `:ro`. */
+const HOST_SETTINGS = /^\/etc\/(localtime|timezone|hosts|resolv\.conf|machine-id)$/;
+
+/** One entry for each target, about the first slot that it affects. `orphans` still run, but have left the file. */
+export function* replacedData(
+  before: Survey,
+  after: Survey,
+  orphans: ReadonlySet<string>,
+): Steps<ReplacedData[]> {
+  const listed = { ...after, services: after.services.filter(({ name }) => !orphans.has(name)) };
+  const inUse = yield* mountedData(listed);
+  const [former, next] = [yield* slotsByContainer(before), yield* slotsByContainer(listed)];
+  const departed = groupBy(
+    [...former].filter(([name]) => !next.has(name)).map(([, slots]) => slots),
+    repositoryOf,
+  );
+  const found = new Map<string, ReplacedData>();
+  for (const [name, slots] of next) {
+    const own = former.get(name);
+    for (const earlier of own ? [own] : (departed.get(repositoryOf(slots)) ?? [])) {
+      for (const [index, slot] of slots.entries()) {
+        const old = earlier[index];
+        if (!old) break;
+        for (const one of replacements({
+          tx: before.tx,
+          before: old,
+          after: slot,
+          inUse,
+          hasFile: true,
+        })) {
+          const key = `${name} ${one.target}`;
+          if (!found.has(key)) found.set(key, one);
+        }
+        yield;
       }
+    }
+  }
+  return [...found.values()].slice(0, CLUSTER_LIMITS.plannedMounts.max);
+}
+
+/** The same for an update of one service, by its first slot. */
+export function replacedDataWarnings(
+  tx: ReadTx,
+  stored: Service | undefined,
+  updated: Service,
+): string[] {
+  const former = stored ? mountsOfSlot(stored, firstTask(stored)) : [];
+  return mountsOfSlot(updated, firstTask(updated)).flatMap((after) => {
+    const before = former.find(({ name }) => name === after.name);
+    return before
+      ? Array.from(
+          replacements({ tx, before, after, inUse: new Map(), hasFile: false }),
+          ({ message }) => message,
+        )
+      : [];
+  });
+}
+
+function* slotsByContainer({ services }: Survey): Steps<Map<string, ContainerMounts[]>> {
+  const all: ContainerMounts[] = [];
+  for (const { service, slots } of services) {
+    for (const { task } of slots) {
+      all.push(...mountsOfSlot(service, task));
       yield;
     }
   }
-  return [...warnings.values()];
+  return groupBy(all, ({ name }) => name);
 }
 
-function* replacements(
-  tx: ReadTx,
-  from: readonly MountedData[],
-  to: readonly MountedData[],
-): Iterable<{ target: string; text: string }> {
-  const kept = new Set(to.map(({ name }) => name));
-  const left = groupBy(
-    from.filter(({ name }) => !kept.has(name) && localCopies(tx, name).length > 0),
-    ({ target }) => target,
-  );
-  for (const added of to) {
-    const { target } = added;
-    const name = left.get(target)?.[0]?.name;
-    if (name === undefined || !isNewVolume(tx, added)) continue;
-    const { max } = CLUSTER_LIMITS.plannedNodes;
-    const nodes = truncatedList(nodeNames(tx, localCopies(tx, name)), max);
-    const remedy = isBindName(name) ? 'that path' : `a volume with "name: ${name}"`;
-    const kind = seedsFiles(added.mount?.volumeOptions) ? 'new' : 'new, empty';
-    const text = `${target} gets the ${kind} volume ${added.name}. Its data stays in ${describeData(name)} on ${nodes}: to keep using it, mount ${remedy} there`;
-    yield { target, text };
+function repositoryOf([first]: readonly ContainerMounts[]): string {
+  return first ? portableImage(first.name, first.image).repository : '';
+}
+
+function* replacements(change: Change): Iterable<ReplacedData> {
+  const { tx, before, after } = change;
+  const reported = new Set<Mounted>();
+  for (const path of new Set([...before.byTarget.keys(), ...after.byTarget.keys()])) {
+    const [from, to] = [mountAt(before, path), mountAt(after, path)];
+    if (!from || reported.has(from)) continue;
+    if (to && locationOf(from, path) === locationOf(to, path)) continue;
+    if (!holdsData(change, from) || !isReplaced(change, path, from, to)) continue;
+    reported.add(from);
+    const nodes = truncatedList(
+      nodeNames(tx, localCopies(tx, from.name)),
+      CLUSTER_LIMITS.plannedNodes.max,
+    );
+    const owner = before.name === after.name ? 'Its data' : `The data of ${before.name}`;
+    const place = `${describeData(from.name)}${nodes && ` on ${nodes}`}`;
+    const message = `service ${after.name}: ${path} ${describeSuccessor(tx, from, to)}. ${owner} stays in ${place}: to keep using it, ${remedy(path, from, to, change.hasFile)}`;
+    yield { service: after.name, target: path, source: from.name, message };
   }
 }
 
-function isNewVolume(tx: ReadTx, { name, mount }: MountedData): boolean {
-  if (isBindName(name) || (mount && !isOnNodeDisk(mount))) return false;
-  return tx.find('claim', { volume: name }).length === 0;
+function holdsData({ tx, before }: Change, mounted: Mounted): mounted is Data {
+  const { name, mount } = mounted;
+  if (name === undefined || mount?.readonly || HOST_SETTINGS.test(name)) return false;
+  if (localCopies(tx, name).length > 0) return true;
+  // Remote volumes, and the binds of a service on several nodes, have no local copy on record.
+  const isUnrecorded = isBindName(name) || (mount !== undefined && !isOnNodeDisk(mount));
+  return isUnrecorded && tx.find('task', { serviceId: before.serviceId }).some(isRunning);
 }
 
-function dataOf({ task, volumes }: SurveyedSlot): MountedData[] {
-  return [
-    ...dataMounts(task.spec).flatMap((mount) => {
-      const name = dataName(mount, task);
-      return name === undefined ? [] : { name, target: cleanPath(mount.target), mount };
-    }),
-    ...volumes.flatMap(({ volume: { name, target } }) => (target ? { name, target } : [])),
-  ];
+/** `path` shows other files than before. False if the change evidently means that. */
+function isReplaced(
+  { tx, before, after, inUse }: Change,
+  path: string,
+  from: Data,
+  to: Mounted | undefined,
+): boolean {
+  const isRenamed = before.name !== after.name;
+  const mount = to?.target === path ? to.mount : undefined;
+  if (isRenamed && (inUse.has(from.name) || (from.mount && !mount))) return false;
+  // An image's volume gives way only to a mount at its own path.
+  if (!from.mount && !mount && !isRenamed) return false;
+  // Below the data, a read-only mount or a socket adds files.
+  if (path !== from.target && !(mount && !mount.readonly && (to?.name || isTmpfs(mount))))
+    return false;
+  if (to?.name === from.name) return true;
+  const isMoved = [...after.byTarget.values()].some(
+    ({ name, target }) => name === from.name && before.byTarget.get(target)?.name !== name,
+  );
+  if (isMoved) return false;
+  // An outer mount has only an empty mount point there.
+  if (!to || before.byTarget.get(to.target)?.name === (to.name ?? '')) return !inUse.has(from.name);
+  return !hasOwnData(tx, to);
+}
+
+function hasOwnData(tx: ReadTx, { name, mount }: Mounted): boolean {
+  if (name === undefined) return false;
+  return (mount && !isOnNodeDisk(mount)) || tx.find('claim', { volume: name }).length > 0;
+}
+
+function describeSuccessor(tx: ReadTx, from: Data, to: Mounted | undefined): string {
+  if (!to) return from.mount ? 'is no longer mounted' : 'starts empty';
+  const { name, mount } = to;
+  if (name === undefined)
+    return mount?.source && !isTmpfs(mount)
+      ? `gets ${mount.source}`
+      : 'gets files that are discarded with each task';
+  if (hasOwnData(tx, to)) return `gets another directory of ${describeData(name)}`;
+  if (isBindName(name)) return `gets whatever its node has in ${name}`;
+  return `gets the ${seedsFiles(mount?.volumeOptions) ? 'new' : 'new, empty'} volume ${name}`;
+}
+
+function remedy(
+  path: string,
+  { name, target, mount }: Data,
+  to: Mounted | undefined,
+  hasFile: boolean,
+): string {
+  if (path !== target && to?.name !== name) return 'remove the new mount';
+  if (!hasFile) return `restore the mount at ${target}`;
+  const subpath = mount?.volumeOptions?.subpath;
+  const part = subpath
+    ? ` and "subpath: ${subpath}"`
+    : to?.mount?.volumeOptions?.subpath
+      ? ' and no subpath'
+      : '';
+  return `mount ${isBindName(name) ? 'that path' : `a volume with "name: ${name}"${part}`} at ${target}`;
 }

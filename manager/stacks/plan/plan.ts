@@ -43,6 +43,7 @@ import {
   serviceKey,
 } from '../revisions.ts';
 import { withPlannedRoutes } from '../routes.ts';
+import { droppedRouteWarnings } from './dropped-routes.ts';
 import { type Fate, withHandovers, withoutSecondWriters } from './handover.ts';
 import { withinLimits } from './limits.ts';
 import { withCurrentLogins } from './logins.ts';
@@ -121,6 +122,7 @@ export function* planDeploy(
     takesRoutes,
   };
   const warnings = yield* planObjects(context, content, others);
+  warnings.push(...(yield* droppedRouteWarnings(context, entries)));
   for (const name of yield* planOthers(context, content, previous, others)) {
     if (only.length > 0 || listed.has(name)) continue;
     warnings.push(`service ${name} is no longer in the file: deploy with --prune to remove it`);

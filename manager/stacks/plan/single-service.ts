@@ -13,6 +13,7 @@ import { nameOf } from '../../model/specs/specs.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { writeCreation, writeUpdate } from '../../workloads/services/operations.ts';
 import { releaseWarnings } from '../../workloads/services/release-warnings.ts';
+import { replacedDataWarnings } from '../data/replaced-data.ts';
 import { changeOf, replacesTasks } from './plan-service.ts';
 
 /** Rehearses a service's creation or update in a draft. Throws what that request would throw. */
@@ -39,6 +40,7 @@ export async function planServiceWrite(
       restarts: current !== undefined && restarts(draft, current, planned),
     },
     warnings: [
+      ...replacedDataWarnings(draft, current, planned),
       ...stateWarnings(current),
       ...(current && update ? releaseWarnings(current, planned, update) : []),
       ...serviceWarnings(draft, planned.spec),

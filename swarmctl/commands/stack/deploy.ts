@@ -1,12 +1,14 @@
 import { type Command, Option } from 'commander';
-import type { StackDeployRequest, StackSpec } from '../../../common/api/stacks/stack.ts';
+import type { StackDeployRequest, StackPlan, StackSpec } from '../../../common/api/stacks/stack.ts';
 import { RELEASES_FEATURE_LEVEL } from '../../../common/api/workloads/releases.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { addComposeOptions, type ComposeOptions, loadComposeProject } from '../../compose/index.ts';
 import { BUILDERS } from '../../images/local-builder.ts';
 import { collect } from '../../options/parse.ts';
+import { confirm } from '../../options/prompt.ts';
 import type { Context } from '../../output/context.ts';
 import { hasRoutes } from '../../output/objects/routes.ts';
+import { escapeLine } from '../../output/text-output.ts';
 import { requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
 import { requirePolicySupport } from '../../service/spec/policy-flags.ts';
 import { requireSpecSupport, requireSupport } from '../../service/support.ts';
@@ -35,6 +37,7 @@ interface DeployFlags extends ComposeOptions, ApplyFlags, PrepareOptions {
   readonly rollbackOnFailure?: boolean;
   readonly skipResponseCheck?: boolean;
   readonly takeRoutes?: boolean;
+  readonly yes?: boolean;
 }
 
 export function register(stack: Command, context: Context): void {
@@ -75,6 +78,7 @@ export function register(stack: Command, context: Context): void {
         .default('always'),
     )
     .option('--with-registry-auth', 'send registry credentials to the nodes')
+    .option('-y, --yes', 'do not ask before a service loses access to its data')
     .action((name: string | undefined, flags: DeployFlags) => deploy(context, name, flags));
 }
 
@@ -141,6 +145,28 @@ async function deploy(
   );
   // Even without changes, a deploy of one service would make a revision.
   if (flags.isOnDemand && (await send(prepared, { DryRun: true })).Changes.length === 0) return;
-  await followPlan(context, name, await send(prepared), flags);
+  const asks = services.length > 0 && mayAsk(context, flags);
+  const shown = asks
+    ? await confirmReplacedData(context, await send(prepared, { DryRun: true }))
+    : [];
+  const plan = await send(prepared);
+  const Warnings = plan.Warnings.filter((warning) => !shown.includes(warning));
+  await followPlan(context, name, { ...plan, Warnings }, flags);
   if (!flags.dryRun && !flags.detach) await warnOfSeedConflicts(context, name, prepared.Spec);
+}
+
+/** A question would be invisible in redirected output, and `stack run` passes its input to the job. */
+function mayAsk({ input, isTerminal }: Context, { yes, dryRun, isOnDemand }: DeployFlags): boolean {
+  return Boolean(input.isTTY) && isTerminal && !yes && !dryRun && !isOnDemand;
+}
+
+/** Resolves with the warnings that it has printed. */
+async function confirmReplacedData(
+  context: Context,
+  { ReplacedData = [] }: StackPlan,
+): Promise<string[]> {
+  const warnings = ReplacedData.map(({ Message }) => Message);
+  for (const warning of warnings) context.err.write(`WARNING: ${escapeLine(warning)}\n`);
+  if (warnings.length > 0) await confirm(context, {}, 'Deploy without that data?');
+  return warnings;
 }

@@ -145,6 +145,26 @@ describe('seeded volumes', { skip: noLab }, () => {
       '70:71:3000000 70:71:3000000',
     );
   });
+
+  test('a terminal can decline an edit that replaces that data', async () => {
+    project.compose({ services: { large: service(['./new:/dir']) } });
+    const command = `swarmctl stack deploy -f ${project.file} --resolve-image never app`;
+    const output = await lab.exec(
+      lab.manager,
+      'sh',
+      '-c',
+      `echo n | script -qc '${command}' /dev/null`,
+    );
+    assert.match(
+      output,
+      /\/dir gets the new, empty volume.*\/file is no longer mounted.*Nothing was changed/s,
+    );
+    assert.equal(await run('large', 'ls /dir'), 'data');
+    assert.match(
+      await swarmctl('service update -d --mount-rm /dir app_large'),
+      /\/dir is no longer mounted/,
+    );
+  });
 });
 
 describe('a stack of 0.2.0', { skip: noLab ?? noHistory(WITHOUT_SEEDS) }, () => {

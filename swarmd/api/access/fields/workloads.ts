@@ -208,6 +208,7 @@ export const WORKLOAD_FIELDS = {
     Changes: change,
     Unschedulable: { $: 'Service', Reason: message },
     Data: { $: 'Service Slots Source Target Outcome Nodes NodeCount', Note: message },
+    ReplacedData: { $: 'Service Target Source', Message: message },
     Warnings: message,
   }),
 } as const;

@@ -13,7 +13,12 @@ import { fieldChanges } from '../../../../common/stacks/spec-changes.ts';
 import { HIDDEN } from '../../../../common/workloads/hidden-values.ts';
 import { mountsIn, withoutPolicies } from '../../../../manager/index.ts';
 import type { ServiceSpec } from '../../../../proto/gen/swarm/specs.ts';
-import type { StackChange, StackData, StackService } from '../../../../proto/gen/swarm/stacks.ts';
+import type {
+  ReplacedData,
+  StackChange,
+  StackData,
+  StackService,
+} from '../../../../proto/gen/swarm/stacks.ts';
 import { withDefaults } from '../services/service-defaults.ts';
 import { serviceSpecToApi } from '../services/service-spec.ts';
 
@@ -67,6 +72,18 @@ export function stackDataToApi(data: StackData): Api.StackData {
     NodeCount: nodeCount,
     ...(note ? { Note: note } : {}),
   };
+}
+
+export function replacedDataToApi(
+  replaced: readonly ReplacedData[],
+): Pick<Api.StackPlan, 'ReplacedData'> {
+  const entries = replaced.map(({ service, target, source, message }) => ({
+    Service: service,
+    Target: target,
+    Source: source,
+    Message: message,
+  }));
+  return entries.length > 0 ? { ReplacedData: entries } : {};
 }
 
 /** Adds the specs of new services, which a dry run shows. A stored plan omits them, for its size. */

@@ -22,6 +22,7 @@ import {
   type ReadTx,
   registryOf,
   releaseWarnings,
+  replacedDataWarnings,
   requireLevel,
   serviceRollbackTarget,
   serviceWarnings,
@@ -365,7 +366,9 @@ function answered(
   const opened = manager.readLocal((tx) =>
     openedPortWarnings(tx, [before?.spec], 'service')(service.spec),
   );
+  const replaced = manager.readLocal((tx) => replacedDataWarnings(tx, before, service));
   const warnings = [
+    ...replaced,
     ...warningsOf(manager, service, notes.inUse),
     ...opened,
     ...(notes.isOrderChosen ? [] : stopFirstWarnings(service, before)),

@@ -27,6 +27,7 @@ import { annotate } from '../../audit/annotations.ts';
 import type { ApiComponents, RouteGroup } from '../../components.ts';
 import { controlFor } from '../../control.ts';
 import {
+  replacedDataToApi,
   stackChangeToApi,
   stackDataToApi,
   withNewSpecs,
@@ -186,6 +187,7 @@ async function planToApi(
         Reason: reason,
       })),
     }),
+    ...replacedDataToApi(plan.replaced),
     Warnings: plan.warnings,
   };
 }

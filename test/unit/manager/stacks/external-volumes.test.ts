@@ -86,7 +86,7 @@ test("the plan of a renamed project names the old stack's volumes", async (t) =>
   const volumeOptions = { labels: { [STACK_LABEL]: 'app' } };
   const services = [service('db', { mounts: [mount('app_data', { volumeOptions })] })];
   assert.deepEqual((await bench.submit(services)).warnings, [
-    'stack app is new, and does not use the data of stack shop (n1/shop_data, n1/shop_db.1-var-0123abcd): if this is that project, deploy it with "-p shop", or add "name: shop" to the file',
+    'stack app is new, and does not use the data of the removed stack shop (n1/shop_data, n1/shop_db.1-var-0123abcd): if you renamed that project\'s directory, deploy with "-p shop"',
   ]);
   await bench.settle();
   assert.deepEqual((await bench.submit(services)).warnings, []);

@@ -5,7 +5,7 @@ import type { StackDeployRequest, StackObject } from '../../../../common/api/sta
 import { progressLines } from '../../../../swarmctl/stack/progress-lines.ts';
 import { ProjectDirectory } from '../../../support/project-directory.ts';
 import { FakeEngine, type Reply, type Route } from '../fake-engine.ts';
-import { run } from '../run.ts';
+import { FakeTerminal, run } from '../run.ts';
 
 const project = new ProjectDirectory();
 const digest = (digit: string) => `sha256:${digit.repeat(64)}`;
@@ -416,4 +416,29 @@ test('a deploy warns once of an exposed answer, and of the result of the check',
   serveWatches([jsonLines(exposed, later, passed)]);
   const { stderr } = await deploy('-q', '--resolve-image=never');
   assert.match(stderr, /^WARNING: .*got 503.*stack rollback app.*\nWARNING: .*got 403\n$/);
+});
+
+test('a terminal is asked before data is replaced, and a script is warned', async () => {
+  const json = { ...PLAN, ReplacedData: [{ Message: 'emptied' }], Warnings: ['emptied'] };
+  const args = ['stack', 'deploy', '-d', '--resolve-image=never', '-f', project.file, 'app'];
+  const outcome = async (answer?: string, ...flags: string[]) => {
+    const sent: string[] = [];
+    const plan: Route = ({ body }) => {
+      sent.push(JSON.parse(String(body)).DryRun ? 'plan' : 'deploy');
+      return { json };
+    };
+    serve({ 'POST /stacks/app/deploy': plan }, { a: 'nginx' });
+    const terminal = new FakeTerminal();
+    terminal.type(`${answer}\n`);
+    const { code, stderr } = await run(engine, [...args, ...flags], answer ? { terminal } : {});
+    assert.equal(stderr.match(/WARNING: emptied/g)?.length, 1);
+    return `${sent}: ${code}`;
+  };
+  assert.equal(await outcome('n'), 'plan: 1');
+  assert.equal(await outcome('y'), 'plan,deploy: 0');
+  assert.equal(await outcome('n', '--yes'), 'deploy: 0');
+  assert.equal(await outcome('n', '--dry-run'), 'plan: 0');
+  assert.equal(await outcome(), 'deploy: 0');
+  json.ReplacedData = [];
+  assert.equal(await outcome('n'), 'plan,deploy: 0');
 });
