@@ -58,7 +58,7 @@ test('a route is public without a remark only if its entry point is', () => {
     { TargetPort: 8000, PublishedPort: 80 },
     { TargetPort: 8443, PublishedPort: 443, HostAddresses: ['10.0.0.1'] },
     { TargetPort: 9000, PublishedPort: 9000 },
-  ];
+  ].map((port) => ({ ...port, Protocol: 'tcp', PublishMode: 'ingress' }) as const);
   const exposure = (names: string, ...containers: object[]) => {
     const Labels = {
       'traefik.http.routers.r.rule': 'Host(`a.test`)',
