@@ -6,7 +6,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { converges, type Lab, noLab } from '../lab.ts';
-import type { Laptop } from '../package/laptop.ts';
 import type { Machine } from '../package/machine.ts';
 import { provisioningLab } from '../provisioning.ts';
 import { Week } from '../week/week.ts';
@@ -14,13 +13,12 @@ import { Week } from '../week/week.ts';
 // Each test continues from the one before.
 describe('the second week: machines', { skip: noLab }, () => {
   let lab: Lab;
-  let laptop: Laptop;
   let week: Week;
   let machines: readonly Machine[];
 
   before(async () => {
     const hosts = await provisioningLab(4);
-    ({ lab, laptop, machines } = hosts);
+    ({ lab, machines } = hosts);
     week = await Week.begin(hosts);
   });
   after(() => lab?.down());
@@ -47,7 +45,8 @@ describe('the second week: machines', { skip: noLab }, () => {
     } finally {
       await lab.verb('heal', 'vm1');
     }
-    await converges(() => laptop.run('swarmctl', 'why'));
+    // vm1 was marked down, so its pinned tasks are replaced now.
+    await week.recovered();
   });
 
   test('a machine is added and rebooted, and the one with the uploads is removed', async (t) => {

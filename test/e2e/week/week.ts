@@ -5,11 +5,14 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
+import type { TaskObject } from '../../../common/api/docker/objects.ts';
 import { pushDebianImage } from '../debian-image.ts';
 import { converges, lines } from '../lab.ts';
 import { type BareHosts, trustedImage } from '../package/bare-hosts.ts';
 
 const VISITOR = ['node', join(import.meta.dirname, 'visitor.mjs')];
+/** `CONN_MAX_AGE` in the shop's settings. */
+const CONNECTION_MAX_AGE_MS = 5_000;
 
 interface Visit {
   files: string[];
@@ -99,6 +102,25 @@ export class Week {
         ids.filter((id) => tasks.includes(id)),
         [],
       );
+    });
+  }
+
+  /**
+   * Waits for the end of an outage. `why` alone exits with 0 while replacements start, and Django keeps
+   * its connections to a replaced database until they expire.
+   */
+  async recovered(): Promise<void> {
+    await converges(async () => {
+      const diagnosis = await this.#laptop.run('swarmctl', 'why', '--format', 'json');
+      assert.match(JSON.parse(diagnosis).verdict, /^(healthy|degraded)$/, diagnosis);
+      const services = ['shop_db', 'shop_nginx', 'shop_web', 'shop_worker'];
+      const ids = await this.tasksOf(services.join(' '), 'ID');
+      assert.equal(ids.length, services.length);
+      const tasks: TaskObject[] = JSON.parse(await this.#laptop.run('swarmctl', 'inspect', ...ids));
+      for (const { Status } of tasks) {
+        assert.equal(Status.State, 'running');
+        assert.ok(Date.now() - Date.parse(Status.Timestamp) > CONNECTION_MAX_AGE_MS);
+      }
     });
   }
 
