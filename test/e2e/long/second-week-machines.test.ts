@@ -82,6 +82,7 @@ describe('the second week: machines', { skip: noLab }, () => {
     const holder = machines.find(({ name }) => name === node);
     const directory = holder?.file('/var/lib/swarm/volumes/shop_uploads/_data') ?? '';
     assert.ok(existsSync(directory), directory);
-    assert.deepEqual(readdirSync(directory).sort(), week.uploaded.toSorted());
+    const kept = readdirSync(directory).filter((name) => !week.unacknowledged.includes(name));
+    assert.deepEqual(kept.sort(), week.uploaded.toSorted());
   });
 });

@@ -29,16 +29,18 @@ async function ask(path, body) {
 }
 
 const files = [];
+const unacknowledged = [];
 if (mode === 'browse') {
   process.stdin.resume();
   while (!process.stdin.readableEnded) {
     const name = randomUUID();
     for (let i = 0; i < 3; i++) await ask('/page');
     if (await ask(`/upload/${name}`, name)) files.push(name);
+    else unacknowledged.push(name);
     await pace(200);
   }
 } else {
   for (const name of await json(process.stdin))
     if ((await ask(`/media/${name}`)) === name) files.push(name);
 }
-console.log(JSON.stringify({ files, failures }));
+console.log(JSON.stringify({ files, unacknowledged, failures }));

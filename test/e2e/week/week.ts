@@ -16,6 +16,7 @@ const CONNECTION_MAX_AGE_MS = 5_000;
 
 interface Visit {
   files: string[];
+  unacknowledged: string[];
   failures: string[];
 }
 
@@ -25,6 +26,8 @@ export class Week {
   entries = ['vm1', 'vm2', 'vm3'];
   /** Every file whose upload was acknowledged. */
   readonly uploaded: string[] = [];
+  /** The files of failed uploads, which may be on disk. */
+  readonly unacknowledged: string[] = [];
   readonly #laptop: BareHosts['laptop'];
 
   private constructor({ laptop }: BareHosts) {
@@ -128,10 +131,14 @@ export class Week {
   async visited(action: () => Promise<unknown>): Promise<string[]> {
     const visitor = this.#laptop.spawn([...VISITOR, 'browse', '../ca.pem', ...this.entries]);
     const result = json(visitor.stdout!) as Promise<Visit>;
-    await action().finally(() => visitor.stdin?.end());
+    await action().finally(async () => {
+      visitor.stdin?.end();
+      const { files, unacknowledged } = await result;
+      this.uploaded.push(...files);
+      this.unacknowledged.push(...unacknowledged);
+    });
     const { files, failures } = await result;
     assert.notEqual(files.length, 0, failures.join('\n'));
-    this.uploaded.push(...files);
     return failures;
   }
 
@@ -142,6 +149,10 @@ export class Week {
   async assertAllFiles(): Promise<void> {
     const check = [...VISITOR, 'check', '../ca.pem', ...this.entries];
     const { stdout } = await this.#laptop.tryRunWith(JSON.stringify(this.uploaded), ...check);
-    assert.deepEqual(JSON.parse(stdout), { files: this.uploaded, failures: [] });
+    assert.deepEqual(JSON.parse(stdout), {
+      files: this.uploaded,
+      unacknowledged: [],
+      failures: [],
+    });
   }
 }
