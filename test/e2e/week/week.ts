@@ -9,6 +9,7 @@ import type { TaskObject } from '../../../common/api/docker/objects.ts';
 import { pushDebianImage } from '../debian-image.ts';
 import { converges, lines } from '../lab.ts';
 import { type BareHosts, trustedImage } from '../package/bare-hosts.ts';
+import { evidence } from './evidence.ts';
 
 const VISITOR = ['node', join(import.meta.dirname, 'visitor.mjs')];
 /** `CONN_MAX_AGE` in the shop's settings. */
@@ -28,10 +29,12 @@ export class Week {
   readonly uploaded: string[] = [];
   /** The files of failed uploads, which may be on disk. */
   readonly unacknowledged: string[] = [];
+  readonly #hosts: BareHosts;
   readonly #laptop: BareHosts['laptop'];
 
-  private constructor({ laptop }: BareHosts) {
-    this.#laptop = laptop;
+  private constructor(hosts: BareHosts) {
+    this.#hosts = hosts;
+    this.#laptop = hosts.laptop;
   }
 
   /** Creates the cluster `prod` on the first three machines, and the project on the laptop. */
@@ -143,7 +146,11 @@ export class Week {
   }
 
   async lossless(action: () => Promise<unknown>): Promise<void> {
-    assert.deepEqual(await this.visited(action), []);
+    const startedAt = new Date();
+    const failures = await this.visited(action);
+    if (failures.length === 0) return;
+    const summary = `${failures.length} requests failed between ${startedAt.toISOString()} and ${new Date().toISOString()}`;
+    assert.fail([summary, await evidence(this.#hosts, startedAt), ...failures].join('\n'));
   }
 
   async assertAllFiles(): Promise<void> {
