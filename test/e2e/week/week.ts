@@ -150,7 +150,8 @@ export class Week {
     const failures = await this.visited(action);
     if (failures.length === 0) return;
     const summary = `${failures.length} requests failed between ${startedAt.toISOString()} and ${new Date().toISOString()}`;
-    assert.fail([summary, await evidence(this.#hosts, startedAt), ...failures].join('\n'));
+    const sample = failures.filter((_, index) => index < 5 || index === failures.length - 1);
+    assert.fail([summary, await evidence(this.#hosts, startedAt), ...sample].join('\n'));
   }
 
   async assertAllFiles(): Promise<void> {
