@@ -14,6 +14,7 @@ import { completedSlots } from './services/completed.ts';
 import { isOld } from './services/dirty.ts';
 import { isJob, replicasOf } from './specs/modes.ts';
 import { operation, setTo } from './specs/remedy-subject.ts';
+import { isOutOfService } from './tasks/reason.ts';
 import { byAge, isRunnable, isRunning } from './tasks/tasks.ts';
 
 /** Why a running task does not answer where it should. Each is also a kind of finding. */
@@ -59,7 +60,7 @@ export function servingOf(tx: ReadTx, service: Service): Serving {
   for (const task of all) {
     if (!isRunnable(task) || !isRunning(task) || isDown(tx.get('node', task.nodeId))) continue;
     const { reason, sidecar } = task.status ?? {};
-    if (reason === TaskReason.RESTARTING) continue;
+    if (isOutOfService(task)) continue;
     const isPaused = reason === TaskReason.PAUSED;
     const status = listenStatusOf(task);
     const onPath = pathFault(tx, task);

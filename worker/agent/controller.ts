@@ -22,6 +22,7 @@ export interface Note extends Cause {
 export function isTransient(reason: TaskReason | undefined): boolean {
   return (
     reason === TaskReason.HEALTH_UNKNOWN ||
+    reason === TaskReason.UNHEALTHY ||
     reason === TaskReason.PAUSED ||
     reason === TaskReason.RESTARTING ||
     reason === TaskReason.AWAITING_CONTAINER

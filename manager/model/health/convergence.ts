@@ -28,7 +28,7 @@ import { slotKey } from '../services/slots.ts';
 import { faultText, servingOf } from '../serving.ts';
 import { isJob, replicasOf } from '../specs/modes.ts';
 import { awaitsProcess } from '../tasks/awaits-process.ts';
-import { isStoppedByUser, reasonOf } from '../tasks/reason.ts';
+import { isOutOfService, isStoppedByUser, reasonOf } from '../tasks/reason.ts';
 import { isExhausted } from '../tasks/restart-policy.ts';
 import {
   byAge,
@@ -176,7 +176,7 @@ function serviceHealth(
   const { desired, slots } = narrow({ ...all, desired: all.desired - surplus.size }, options.slots);
   const running = slots
     .flatMap((slot) => slot.find((task) => isRunnable(task) && isRunning(task)) ?? [])
-    .filter((task) => reasonOf(task) !== TaskReason.RESTARTING);
+    .filter((task) => !isOutOfService(task));
   const completed = slots.filter(isCompletedSlot);
   const hasCompleted = running.length === 0;
   const periodMs = options.stableMs ?? stablePeriodMs(service, current);

@@ -70,6 +70,11 @@ export function isOwnFailure(task: Task): boolean {
   return endedByItself(task) && culpritOf(task) !== 'platform';
 }
 
+/** For a task in the state RUNNING: its node has taken it out of load balancing, to restart or stop it. */
+export function isOutOfService({ status }: Task): boolean {
+  return status?.reason === TaskReason.RESTARTING || status?.reason === TaskReason.UNHEALTHY;
+}
+
 export function isStoppedByUser({ status }: Task): boolean {
   return status?.reason === TaskReason.STOPPED;
 }

@@ -15,7 +15,7 @@ import {
   type PortStatus,
   TaskReason,
 } from '../../../proto/gen/swarm/types.ts';
-import { withReason } from '../../engine/failure-reason.ts';
+import { failureReason, withReason } from '../../engine/failure-reason.ts';
 import type { StopOptions } from '../../engine/types.ts';
 import {
   type Controller,
@@ -78,6 +78,8 @@ export class ContainerController implements Controller {
   /** Shared, because the removal of a task may interrupt its shutdown. */
   #preStop: Promise<void> | undefined;
   #stopWarning: Error | undefined;
+  /** Set while an unhealthy task stops: its state stays RUNNING for up to the grace period. */
+  #unhealthy: Note | undefined;
 
   constructor(
     components: ContainerControllerComponents,
@@ -111,6 +113,7 @@ export class ContainerController implements Controller {
   }
 
   async wait(signal: AbortSignal, report: Report): Promise<void> {
+    this.#unhealthy = undefined;
     // The record of a start is not synced, so a power cut may undo it.
     if (this.#main.find()?.state.status === 'created') throw lostWithHost();
     if (this.#restart.isInProgress) await this.#restartRunning(signal, report);
@@ -123,7 +126,15 @@ export class ContainerController implements Controller {
       this.#anyPort.follow(ended, report);
       this.#partialPort.follow(ended, report);
       const running = this.#sidecars.during(this.#main.wait(ended, report), ended, report);
-      return this.#responses.during(running, ended);
+      return this.#responses.during(running, ended).catch((error: unknown) => {
+        if (failureReason(error) === TaskReason.UNHEALTHY) {
+          const sidecar = error instanceof SidecarError ? error.sidecar : '';
+          const message = sidecarText(sidecar, 'unhealthy, stopping');
+          this.#unhealthy = { message, reason: TaskReason.UNHEALTHY, sidecar };
+          report();
+        }
+        throw error;
+      });
     });
     await this.shutdown(signal);
   }
@@ -201,6 +212,7 @@ export class ContainerController implements Controller {
   }
 
   notice(): Note | undefined {
+    if (this.#unhealthy) return this.#unhealthy;
     for (const one of this.#inStopOrder()) {
       const { id = '', probeError: error, restart, state } = one.find() ?? {};
       if (state?.status === 'paused' && !restart?.isDue) {

@@ -71,6 +71,15 @@ export function slotProblem(
   if (state <= TaskState.PENDING && current.status?.err) return unplacedProblem(context, current);
   const notice = silentNodeProblem(context, current) ?? noticeProblem(context, slot, current);
   const failure = failureProblem(context, service, slot, current);
+  if (!notice && state === TaskState.RUNNING && reasonOf(current) === TaskReason.UNHEALTHY) {
+    return {
+      ...endedProblem(service, current),
+      severity: 'warning',
+      since: current.meta?.updatedAt?.getTime() ?? 0,
+      details: ['It gets no new connections, and is stopping.'],
+      isCrashLoop: failure?.isCrashLoop === true,
+    };
+  }
   const own =
     (state < TaskState.RUNNING ? startProblem(context, current) : survivedOom(service, current)) ??
     seedConflict(current);

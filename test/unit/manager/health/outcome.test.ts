@@ -46,6 +46,12 @@ test('a task is not up while a user restarts its container', async () => {
   assert.match(await brief(world, { stableMs: 0 }), /^pending converging 0\/1/);
 });
 
+test('an unhealthy task is not up while it stops', async () => {
+  const world = await webWorld();
+  await world.task('web', { status: { state: TaskState.RUNNING, reason: TaskReason.UNHEALTHY } });
+  assert.match(await brief(world, { stableMs: 0 }), /^pending converging 0\/1/);
+});
+
 test('only a release waits for tasks of the current spec', async () => {
   const world = await webWorld({ specVersion: { index: 2 } });
   await world.task('web');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { deferred } from '../../../../common/async/deferred.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { legacyReason } from '../../../../manager/model/tasks/legacy-reason.ts';
 import { TaskReason, TaskState, type TaskStatus } from '../../../../proto/gen/swarm/types.ts';
@@ -124,5 +125,21 @@ test('unknown health is reported while it lasts, and leaves no stale reason', as
   world.engine.oomKill('t1');
   await after('no shim');
   assert.equal((await after())[0], TaskReason.OOM_KILLED);
+  await world.agent.stop({ leave: false });
+});
+
+test('an unhealthy task says so while its container stops', async () => {
+  const world = await AgentWorld.start();
+  await world.manager.put({ tasks: [task('t1', 'n1')] });
+  await world.reaches('t1', TaskState.RUNNING);
+  const stopped = deferred<void>();
+  world.engine.slowStop = stopped.promise;
+  world.engine.health('t1', 'unhealthy');
+  await world.run(500);
+  const { state, reason } = statusOf(world, 't1');
+  assert.deepEqual([state, reason], [TaskState.RUNNING, TaskReason.UNHEALTHY]);
+  stopped.resolve();
+  await world.reaches('t1', TaskState.FAILED);
+  assert.equal(statusOf(world, 't1').message, 'started');
   await world.agent.stop({ leave: false });
 });

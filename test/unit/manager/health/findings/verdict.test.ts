@@ -48,6 +48,14 @@ test('a service is changing, healthy, failing, degraded and healthy again', asyn
   assert.deepEqual(await judged(world), ['healthy']);
 });
 
+test('an unhealthy task does not serve while it stops', async () => {
+  const world = await webWorld();
+  await world.task('web', { status: { state: TaskState.RUNNING, reason: TaskReason.UNHEALTHY } });
+  assert.deepEqual(await judged(world), ['failing', 'warning unhealthy application']);
+  await world.task('web', { slot: 2 });
+  assert.deepEqual(await judged(world), ['degraded', 'warning unhealthy application']);
+});
+
 test('a stopped service is idle, and its swarm is healthy', async () => {
   const world = await webWorld({ ...IN_STACK, stopped: {} });
   const { verdict, parts } = await world.why();
