@@ -3,6 +3,10 @@ import type { UndoStack } from '../../../common/async/undo.ts';
 import { SwarmError } from '../../../common/base/errors.ts';
 import { copyRefusal } from '../../../common/data/volume-origin.ts';
 import { cleanPath } from '../../../common/data/volume-stamp.ts';
+import {
+  isSocketPath,
+  missingSocketAdvice,
+} from '../../../common/docker/containers/socket-sources.ts';
 import type { Mount } from '../../../proto/gen/containerd/types.ts';
 import type { VolumePermit } from '../../../proto/gen/swarm/volumes.ts';
 import { openRootfs, readOnlyMounts } from '../../runtime/rootfs.ts';
@@ -15,7 +19,6 @@ import { remoteMountOf } from '../files/volume-source.ts';
 import type { MountPoint, VolumeInfo } from '../types.ts';
 import { type ImageMountInit, prepareImageMount } from './image-mounts.ts';
 import type { MountRequest } from './mounts.ts';
-import { isSocketPath, missingSocketAdvice } from './socket-sources.ts';
 import type { Volumes } from './volumes.ts';
 
 /** A volume that is half filled is never filled again, so a cancelled copy gets time to finish. */
@@ -184,7 +187,7 @@ async function checkBindSource(
     return fsHelper.run('createSource', source, options);
   }
   if (await fsHelper.run('probeSource', source, options)) return;
-  const advice = isSocket ? `: ${missingSocketAdvice(request.source)}` : '';
+  const advice = isSocket ? `. ${missingSocketAdvice(request.source)}` : '';
   throw invalidMount(
     `bind source path does not exist: ${source.path}${advice}`,
     ' for type "bind"',

@@ -1,5 +1,6 @@
 import type { Culprit, FindingKind } from '../../../../common/api/health/findings.ts';
 import type { Advice } from '../../../../common/api/health/remedies.ts';
+import { socketAdviceIn } from '../../../../common/docker/containers/socket-sources.ts';
 import { advise, sentences } from '../../../../common/remedies/advise.ts';
 import type { Remedy } from '../../../../common/remedies/remedy.ts';
 import type { Setting } from '../../../../common/remedies/settings.ts';
@@ -198,7 +199,10 @@ function obstacleCause(task: Task, service: Service, error: string): FailureCaus
     const { problem, advice } = splitRemedy(error);
     return { kind: 'volume-unavailable', text: `could not start: ${problem}`, details: [], advice };
   }
-  const known = OBSTACLES[reason];
+  const socketAdvice = reason === TaskReason.MOUNT_FAILED && socketAdviceIn(error);
+  const known = socketAdvice
+    ? { text: 'a mounted socket does not exist', advice: socketAdvice }
+    : OBSTACLES[reason];
   const given = known?.advice ?? `Correct the service, or ${DAEMON_LOG}.`;
   const advice =
     typeof given === 'string' ? { advice: given } : given(remedySubject(service, sidecarOf(task)));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STACK_LABEL } from '../../../../../common/api/stacks/stack.ts';
+import { missingSocketAdvice } from '../../../../../common/docker/containers/socket-sources.ts';
 import { RestartPolicy_RestartCondition as Condition } from '../../../../../proto/gen/swarm/specs.ts';
 import {
   TaskState,
@@ -84,6 +85,19 @@ test('slots are grouped by the cause of their failure', async () => {
   ]);
   assert.deepEqual(await world.summaries('a'), await world.summaries('web'));
   assert.deepEqual(await world.summaries('b'), []);
+});
+
+test('a missing socket is not a source to create', async () => {
+  const world = await webWorld();
+  const advice = missingSocketAdvice('/run/docker.sock');
+  await world.failed(
+    'web',
+    `invalid mount config for type "bind": bind source path does not exist: /run/docker.sock. ${advice}`,
+  );
+  await world.task('web', { status: { state: TaskState.READY } });
+  assert.deepEqual(await world.summaries('web'), [
+    'error task-rejected: web.1 on a could not start: a mounted socket does not exist',
+  ]);
 });
 
 test('a start becomes slow after 30 s', async () => {

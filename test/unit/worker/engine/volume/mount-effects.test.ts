@@ -39,9 +39,9 @@ describe('mounts as a container sees them', { skip: skipReason }, () => {
     await mkdir(dir);
     const bind = (spec: string) =>
       create('echo ran', { HostConfig: { Binds: [`${dir}/${spec}`] } });
-    await assert.rejects(bind('docker.sock:/api'), /not exist.*mount \/run\/swarm\/swarmd.sock/);
+    await assert.rejects(bind('docker.sock:/api'), /not exist.*Mount \/run\/swarm\/swarmd.sock/);
     for (const spec of ['db/mysqld.sock:/db', 'system_bus_socket:/bus', 'agent.7:/agent.sock'])
-      await assert.rejects(bind(spec), /start the server of this socket/);
+      await assert.rejects(bind(spec), /Start the server of this socket/);
     const point = {
       Source: join(dir, 'a.socket'),
       Target: '/a',
