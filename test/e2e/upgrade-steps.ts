@@ -7,7 +7,7 @@ import { converges, image, type Lab, lines } from './lab.ts';
 /** Where the service `web` is published. */
 export const WEB_PORT = 8080;
 const BACKUP = 'backup.tar';
-const BACKUP_IN_HOST = `/var/lib/swarm/${BACKUP}`;
+export const BACKUP_IN_HOST = `/var/lib/swarm/${BACKUP}`;
 const SECRET = '/run/secrets/token';
 
 /** An overlay `app`, a secret, and on each node a task of `web`, which uses both and is published. */

@@ -35,7 +35,12 @@ import {
   needsRepair,
   upgradeProblems,
 } from '../../cluster/provision/upgrade/plan.ts';
-import { haltText, namesOf, upgradeTable } from '../../cluster/provision/upgrade/report.ts';
+import {
+  downgradeNotice,
+  haltText,
+  namesOf,
+  upgradeTable,
+} from '../../cluster/provision/upgrade/report.ts';
 import { rollOut } from '../../cluster/provision/upgrade/rollout.ts';
 import { SshDriver } from '../../cluster/provision/upgrade/ssh-driver.ts';
 import { collectCsv } from '../../options/parse.ts';
@@ -152,6 +157,8 @@ function printPlan(
     );
   }
   if (backupSource) print(context, `First, ${namesOf([backupSource])} backs up the cluster state.`);
+  const notice = downgradeNotice(members, backupSource !== undefined);
+  if (notice) print(context, notice);
   if (
     cluster.info.Spec.EncryptionConfig?.AutoLockManagers &&
     pending.some(({ node }) => isManager(node))

@@ -6,19 +6,21 @@ import { after, before, describe, test } from 'node:test';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { LAST_RELEASE, RELEASE_0_3_0, type Release } from '../../compat/releases.ts';
 import { converges, image, Lab, noLab, QUICK } from '../lab.ts';
+import { commandsOf } from '../manual-commands.ts';
 import {
   assertWorkloadServes,
+  BACKUP_IN_HOST,
   deployWorkload,
   installOn,
   inTasks,
+  inWebTask,
   joinArgs,
-  recoverBackup,
   runningContainers,
   saveBackup,
   waitUntilReady,
 } from '../upgrade-steps.ts';
 
-/** The two ways back in docs/guides/upgrade.md. */
+const GUIDE = 'docs/guides/upgrade.md';
 const [FIRST, SECOND, WORKER] = ['manager-1', 'manager-2', 'worker-1'];
 const STARTS = 'wc -l </data/starts';
 let lab: Lab;
@@ -42,6 +44,30 @@ async function install(hosts: readonly string[], release?: string): Promise<void
   for (const host of hosts) {
     await installOn(lab, host, release);
     await waitUntilReady(lab);
+  }
+}
+
+/** Runs the guide's block that contains `text` on the first manager. */
+async function follow(text: string, adapt = (script: string) => script): Promise<void> {
+  const script = commandsOf(`${GUIDE}#downgrade`, text)
+    .join('\n')
+    .replaceAll('/var/backups/swarm-ts/FILE', BACKUP_IN_HOST)
+    .replaceAll('/var/backups/swarm-ts', '/srv');
+  await lab.exec(FIRST, 'sh', '-ec', adapt(script));
+}
+
+/** Joins a worker of the older release, whose task must reach those of all other nodes. */
+async function assertNewNodeConnects(): Promise<void> {
+  const host = 'worker-2';
+  await lab.verb('add', 'worker', '--bare');
+  await installOn(lab, host, checkout);
+  const token = await lab.swarmctl(FIRST, 'join-token', '-q', 'worker');
+  await lab.swarmctl(host, 'join', '--token', token, `${lab.address(FIRST)}:2377`);
+  for (const peer of lab.hosts) {
+    const name = await lab.swarmctl(peer, 'ps', '--filter', 'name=web', '--format', '{{.Names}}');
+    await converges(async () =>
+      assert.match(await inWebTask(lab, host, `timeout 5 wget -qO- http://${name}/`), /host=/),
+    );
   }
 }
 
@@ -83,9 +109,34 @@ describe(`to ${LAST_RELEASE.version}`, { skip: noLab ?? noHistory(LAST_RELEASE.c
       await untilOnly(restored);
     }
   });
+
+  test('a restart brings back a server that binds its hostname, and a new node connects', async () => {
+    const flags = '--init --name bound --network app --publish 8081:80'.split(' ');
+    const serve = 'echo bound >/tmp/index.html; exec httpd -f -h /tmp -p $(hostname -i):80';
+    await lab.swarmctl(
+      FIRST,
+      'service',
+      'create',
+      ...QUICK,
+      ...flags,
+      image('busybox'),
+      'sh',
+      '-c',
+      serve,
+    );
+    const untilServed = () =>
+      converges(async () => assert.match(await lab.http(FIRST, 8081), /bound/));
+    await untilServed();
+    await install(lab.hosts.toReversed(), checkout);
+    await assertWorkloadServes(lab);
+    await assert.rejects(lab.http(FIRST, 8081));
+    await follow('service update', (script) => script.replace('web', 'bound'));
+    await untilServed();
+    await assertNewNodeConnects();
+  });
 });
 
-// The second test continues the first.
+// Each test continues the one before.
 describe('to 0.3.0', { skip: noLab ?? noHistory(RELEASE_0_3_0.commit) }, () => {
   before(() => startSwarm(RELEASE_0_3_0));
   after(() => lab?.down());
@@ -100,10 +151,14 @@ describe('to 0.3.0', { skip: noLab ?? noHistory(RELEASE_0_3_0.commit) }, () => {
       assert.ok(Number(level) > RELEASE_0_3_0.featureLevel, level);
     });
     const secondId = await lab.swarmctl(SECOND, 'info', '-f', '{{.Swarm.NodeID}}');
+    // As `cluster upgrade` advises.
+    await lab.swarmctl(FIRST, 'swarm', 'update', '--data-path-filter', 'enforce');
 
-    for (const host of [SECOND, FIRST]) await lab.swarmctl(host, 'leave', '--force');
+    await follow('--data-path-filter');
+    await follow('leave --force');
+    await lab.swarmctl(SECOND, 'leave', '--force');
     for (const host of lab.hosts) await installOn(lab, host, checkout);
-    await recoverBackup(lab);
+    await follow('swarm recover', (script) => `${script} --yes`);
     await lab.swarmctl(SECOND, ...(await joinArgs(lab, SECOND, 'manager', FIRST)));
     await converges(() => lab.swarmctl(FIRST, 'node', 'rm', secondId));
 
@@ -119,4 +174,6 @@ describe('to 0.3.0', { skip: noLab ?? noHistory(RELEASE_0_3_0.commit) }, () => {
       );
     }
   });
+
+  test('no VXLAN filter is left to drop the traffic of a new node', assertNewNodeConnects);
 });

@@ -19,6 +19,7 @@ import {
   type Member,
   upgradeProblems,
 } from '../../../../swarmctl/cluster/provision/upgrade/plan.ts';
+import { downgradeNotice } from '../../../../swarmctl/cluster/provision/upgrade/report.ts';
 import {
   type ClusterDriver,
   rollOut,
@@ -139,6 +140,15 @@ describe('the checks of cluster upgrade', () => {
       assert.match(errors.map(({ machine, text }) => `${machine}: ${text}`).join('\n'), expected);
     });
   }
+
+  test('say when the downgrade in place ends', () => {
+    const notice = (level: number, takesBackup = true) =>
+      downgradeNotice([memberOf('m1', { level, registered: `0.${level}.0` })], takesBackup) ?? '';
+    assert.match(notice(3), /to 0.3.0 in place only until the last manager is upgraded/);
+    assert.match(notice(4), /until the cluster uses a feature that 0.4.0 lacks.\n.*the backup/);
+    assert.match(notice(4, false), /which this run does not take/);
+    assert.equal(downgradeNotice([memberOf('m1', UPGRADED), memberOf('a')], false), undefined);
+  });
 
   test('find what an interrupted run left to do', () => {
     const states = [
