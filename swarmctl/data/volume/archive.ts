@@ -1,8 +1,10 @@
+import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
 import type { RestoredVolume } from '../../../common/api/data/volume-restore.ts';
 import { expandSparse } from '../../../common/formats/tar/expand-sparse.ts';
+import { TarReader } from '../../../common/formats/tar/reader.ts';
 import { CliError } from '../../base/cli-error.ts';
 import { checkFree, readable, writeWhole } from '../../options/archive-files.ts';
 import { type Context, describeError, print } from '../../output/context.ts';
@@ -20,6 +22,8 @@ interface Flags {
 const PATH = '/volume-archive';
 /** Ends a broken stream. GNU tar silently accepts an archive that stops between two entries. */
 const INCOMPLETE = 'this archive is incomplete\n'.repeat(4_096);
+/** A larger archive is assumed to have files: this is enough for thousands of directories. */
+const INSPECTED_BYTES = 4 * 2 ** 20;
 
 export function register(volume: Command, context: Context): void {
   addExport(volume.command('export'), context);
@@ -63,7 +67,9 @@ async function exportVolume(
   const api = await context.api.ofCluster();
   const open = async () => {
     const stored = await api.stream('GET', PATH, { query: { volume, stop } });
-    return explained(sparse ? stored : expandSparse(stored));
+    const warn = () =>
+      context.err.write(`WARNING: volume ${volume} has no files, so the archive holds no data\n`);
+    return noticingEmpty(explained(sparse ? stored : expandSparse(stored)), warn);
   };
   if (output) return writeWhole(open, output);
   const tar = await open();
@@ -79,6 +85,24 @@ async function exportVolume(
     if (error instanceof CliError) throw error;
     throw new CliError(`the archive is incomplete: ${describeError(error)}`);
   });
+}
+
+/** Passes the archive on, and calls `onEmpty` at its end if it has only directories. */
+async function* noticingEmpty(
+  tar: AsyncIterable<Buffer>,
+  onEmpty: () => void,
+): AsyncGenerator<Buffer> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of tar) {
+    bytes += chunk.length;
+    if (bytes <= INSPECTED_BYTES) chunks.push(chunk);
+    yield chunk;
+  }
+  if (bytes > INSPECTED_BYTES) return;
+  for await (const { entry } of new TarReader(Readable.from(chunks)).members())
+    if (entry.type !== 'directory') return;
+  onEmpty();
 }
 
 /** Tells a broken stream from a failure to write it. */

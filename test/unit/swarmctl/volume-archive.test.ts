@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { endMarker, fileEntry, headersOf, packBytes } from '../../../common/formats/tar/writer.ts';
 import { tempDir } from '../../support/cleanup.ts';
 import { FakeEngine } from './fake-engine.ts';
 import { run } from './run.ts';
@@ -16,6 +17,25 @@ test('an export that breaks off blames the stream, not the output file', async (
   const { code, stderr } = await run(engine, ['volume', 'export', 'data', '-o', join(dir, 'tar')]);
   assert.match(stderr, /the archive is incomplete .*log of swarmd on the volume's node/);
   assert.deepEqual([code, await readdir(dir)], [1, []]);
+});
+
+test('an export warns of a volume without files', async (t) => {
+  const engine = await FakeEngine.start();
+  t.after(() => engine.stop());
+  const file = join(await tempDir(t), 'tar');
+  const directory = headersOf({ ...fileEntry('sub', 0), type: 'directory' });
+  for (const [members, expected] of [
+    [[], /^WARNING: volume data has no files/],
+    [[directory], /^WARNING: volume data has no files/],
+    [[directory, packBytes('sub/a', '')], /^$/],
+  ] as const) {
+    engine.serve({ 'GET /volume-archive': { body: Buffer.concat([...members, endMarker()]) } });
+    for (const flags of [[], ['-f', '-o', file]]) {
+      const { code, stderr } = await run(engine, ['volume', 'export', 'data', ...flags]);
+      assert.match(stderr, expected);
+      assert.equal(code, 0);
+    }
+  }
 });
 
 for (const name of ['import', 'restore']) {
