@@ -14,7 +14,7 @@ if [ -d "$data" ]; then incoming=$data/${INCOMING}; else incoming=$parent/$name$
 
 /** Checks that the swap can work, and removes what an interrupted run staged. Prints where to stage. */
 const PREPARE_SCRIPT = `${PRELUDE}
-for tool in cat cp grep mkdir mv rm stat sync; do command -v $tool >/dev/null || exit ${LACKS_TOOLS}; done
+for tool in cat chmod chown cp grep mkdir mv rm stat sync touch; do command -v $tool >/dev/null || exit ${LACKS_TOOLS}; done
 if grep -qF " $data/" /proc/mounts; then echo 'a filesystem is mounted below it: unmount that'; exit 1; fi
 rm -rf "$incoming"
 echo "$incoming"`;
@@ -23,6 +23,11 @@ echo "$incoming"`;
 const SWAP_SCRIPT = `${PRELUDE}
 [ -d "$incoming" ]
 kept=$name$suffix
+# Only what differs, since some filesystems refuse both.
+copy_owner_and_mode() {
+  [ "$(stat -c %u:%g "$1")" = "$(stat -c %u:%g "$data")" ] || chown "$(stat -c %u:%g "$1")" "$data"
+  [ "$(stat -c %a "$1")" = "$(stat -c %a "$data")" ] || chmod "00$(stat -c %a "$1")" "$data"
+}
 if [ -d "$data" ]; then
   aside=$parent/$kept
   # Within one mount, a move is a rename.
@@ -37,10 +42,13 @@ if [ -d "$data" ]; then
   mkdir -m 700 "$aside"
   move "$data" "$aside"
   move "$incoming" "$data"
+  copy_owner_and_mode "$incoming"
 else
   [ -f "$incoming/$name" ]
   cp -p "$data" "$parent/$kept"
   cat "$incoming/$name" >"$data"
+  copy_owner_and_mode "$incoming/$name"
+  touch -r "$incoming/$name" "$data"
 fi
 rm -r "$incoming"
 sync -f "$data" 2>/dev/null || sync
