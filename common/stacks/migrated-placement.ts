@@ -10,10 +10,14 @@ const NAMES_NODE = /^\s*node\.(id|hostname)\s*==/i;
 
 const normalized = (constraint: string) => constraint.replace(/\s/g, '').toLowerCase();
 
-/** Replaces constraints, and adds pins and anonymous volumes. The binds of `spec` are replaced already. */
+/**
+ * Replaces constraints, and adds pins and anonymous volumes. The binds of `spec` are replaced already.
+ * `staysOnNode`: the pins apply even without data.
+ */
 export function withMigratedPlacement(
   spec: ServiceSpec,
   record: MigrationRecord | undefined,
+  staysOnNode: boolean,
 ): ServiceSpec {
   const { ContainerSpec: container, Placement } = spec.TaskTemplate;
   if (!record || !container) return spec;
@@ -35,7 +39,7 @@ export function withMigratedPlacement(
   );
   const isPinned =
     !written.some((one) => NAMES_NODE.test(one)) &&
-    declared.some((mount) => needsPin(mount, record));
+    (staysOnNode || declared.some((mount) => needsPin(mount, record)));
   // Any constraint of the user's own ends those of the whole stack.
   const ofStack = written.length === 0 ? (record.pins ?? []) : [];
   const extra = [...new Set([...ofStack, ...(isPinned ? pins : [])])];

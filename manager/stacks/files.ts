@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../../common/base/group-by.ts';
+import { ORIGIN_LABEL } from '../../common/stacks/migration-record.ts';
 import {
   nextVersion,
   VERSION_LABEL,
@@ -71,8 +72,8 @@ export class FileVersions {
   #reuse(kind: FileKind, { id, spec: stored }: Config, spec: ConfigSpec): string {
     const name = nameOf(stored);
     const before = stored?.annotations?.labels ?? {};
-    const own = Object.entries(before).filter(
-      ([key]) => key === VERSION_LABEL || key === VERSION_OF_LABEL,
+    const own = Object.entries(before).filter(([key]) =>
+      [VERSION_LABEL, VERSION_OF_LABEL, ORIGIN_LABEL].includes(key),
     );
     const labels = { ...spec.annotations?.labels, ...Object.fromEntries(own) };
     if (!isDeepStrictEqual({ ...before }, labels)) {

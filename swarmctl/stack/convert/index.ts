@@ -7,6 +7,7 @@ import { convertBuild } from './builds.ts';
 import { checkKeys, checkTopLevelKeys } from './check-keys.ts';
 import { addDeclaredFiles } from './files.ts';
 import { withMigratedBinds } from './migrated/binds.ts';
+import { withDeployedPaths } from './migrated/deployed-paths.ts';
 import { Mounts } from './mounts/mounts.ts';
 import { Networks } from './networks.ts';
 import { Report } from './report.ts';
@@ -27,7 +28,7 @@ export type * from './types.ts';
 export function convertProject(loaded: LoadedProject, options: ConvertOptions): Conversion {
   const { project } = loaded;
   const report = new Report((path) => loaded.locate(path));
-  const stack = withMigratedBinds({
+  const written: StackScope = {
     ...options,
     loaded,
     project,
@@ -35,7 +36,8 @@ export function convertProject(loaded: LoadedProject, options: ConvertOptions): 
     secrets: new Map(),
     configs: new Map(),
     deferred: new Set(),
-  });
+  };
+  const stack = withDeployedPaths(withMigratedBinds(written));
   checkKeys(options.skipsBuilds ? withoutBuilds(project) : project, report);
   checkTopLevelKeys(stack);
   addDeclaredFiles(stack, 'secrets');

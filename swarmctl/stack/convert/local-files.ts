@@ -12,6 +12,8 @@ import type { Report } from './report.ts';
 import { type StackScope, stackLabels } from './scope.ts';
 import { nameForPath } from './values.ts';
 
+export const PLACEHOLDER = /^\.(gitkeep|gitignore|keep|DS_Store)$/;
+
 export interface LocalFile {
   readonly path: string;
   readonly info: FileInfo;
@@ -40,7 +42,7 @@ export function objectName({ loaded, project }: StackScope, path: string): strin
 
 /** A file that only keeps its directory in version control. */
 export function isPlaceholder({ path, info }: LocalFile): boolean {
-  return info.kind === 'file' && /^\.(gitkeep|gitignore|keep|DS_Store)$/.test(basename(path));
+  return info.kind === 'file' && PLACEHOLDER.test(basename(path));
 }
 
 /** The paths below `source` that a container's deeper mounts hide, as is usual for node_modules. */

@@ -29,7 +29,7 @@ export interface Conversion {
   /** The key of each sidecar's main service. */
   readonly mainKeys: ReadonlyMap<string, string>;
   readonly builds: readonly ServiceBuild[];
-  /** The names of the services that get a volume for a relative bind, or an executable config, only once they are `replaced`. */
+  /** The names of the services that get a volume for a relative bind, an executable config or our update defaults only once they are `replaced`. */
   readonly deferred: ReadonlySet<string>;
   /** Each starts with `file:line:column: `. */
   readonly warnings: readonly string[];

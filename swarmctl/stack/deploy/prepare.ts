@@ -2,8 +2,6 @@ import type { ServiceSpec } from '../../../common/api/docker/service-spec.ts';
 import type { StackPlan, StackSpec } from '../../../common/api/stacks/stack.ts';
 import { imageOf, type PinnedImage } from '../../../common/docker/images/pin.ts';
 import type { MigrationRecord } from '../../../common/stacks/migration-record.ts';
-import { pendingRefusal } from '../../../common/stacks/stored-migration.ts';
-import { CliError } from '../../base/cli-error.ts';
 import type { LoadedProject } from '../../compose/project.ts';
 import type { Context } from '../../output/context.ts';
 import { imageName } from '../../service/pin-image.ts';
@@ -12,7 +10,7 @@ import { type BuildFlags, planStackBuilds } from '../builds/stack-builds.ts';
 import { type Conversion, convertProject, diskFiles } from '../convert/index.ts';
 import { serviceName } from '../convert/scope.ts';
 import { unfoldSidecars } from '../convert/service/sidecars.ts';
-import { readMigration } from '../migration-store.ts';
+import { migrationToApply, withoutReruns } from './migrated.ts';
 import { seedingOptions, withDeferredVolumes } from './seeding.ts';
 
 export interface PrepareOptions extends PinOptions, BuildFlags {
@@ -48,7 +46,8 @@ export async function prepareStack(
   const inputs = {
     files: diskFiles,
     deployed,
-    migration: options.migration ?? (await finishedMigration(context, loaded.project.name)),
+    migration:
+      options.migration ?? (await migrationToApply(context.api, loaded.project.name, deployed)),
     skipsBuilds: options.build === false,
     ...(await seedingOptions(context, loaded)),
   };
@@ -109,19 +108,13 @@ export async function prepareStack(
   for (const warning of [...loaded.warnings, ...final.warnings])
     output.err.write(`WARNING: ${warning}\n`);
   const draft = await assemble(final.spec);
-  if (!run) return draft;
-  await validate(draft);
-  await run();
-  return assemble(final.spec);
-}
-
-async function finishedMigration(
-  { api }: Context,
-  stack: string,
-): Promise<MigrationRecord | undefined> {
-  const record = await readMigration(api, stack);
-  if (record?.pending) throw new CliError(pendingRefusal(stack, record.pending));
-  return record;
+  if (run) {
+    await validate(draft);
+    await run();
+  }
+  const prepared = run ? await assemble(final.spec) : draft;
+  const warn = (text: string) => output.err.write(`WARNING: ${text}\n`);
+  return withoutReruns(prepared, { ...inputs, named: options.service, dryRun: validate, warn });
 }
 
 /** The deployed images of the services with `build` that are not in `keys`, by `imageName`. */

@@ -15,9 +15,10 @@ import type {
 } from '../../../../common/stacks/migration-record.ts';
 import type * as Compose from '../../../compose/project.ts';
 import { mountTargets } from '../mounts/bind-layout.ts';
-import { type ServiceScope, type StackScope, serviceScope } from '../scope.ts';
+import type { ServiceScope, StackScope } from '../scope.ts';
 import type { MigratedMount } from '../types.ts';
 import { type CopyUse, yieldsToProject } from './local-edits.ts';
+import { allScopes, bindsOf, mapServices } from './project.ts';
 import { sourcePaths } from './source-paths.ts';
 
 interface Match extends CopyUse {
@@ -27,13 +28,7 @@ interface Match extends CopyUse {
 export function withMigratedBinds(stack: StackScope): StackScope {
   const { loaded, migration: record } = stack;
   if (!record) return stack;
-  const scopesOf = (services: Compose.Project['services']) =>
-    Object.entries(services).map(([key, service]) => serviceScope(stack, key, service));
-  const [enabled, disabled] = [
-    scopesOf(loaded.project.services),
-    scopesOf(loaded.disabledServices),
-  ];
-  const matches = matchBinds(loaded, record, [...enabled, ...disabled]);
+  const matches = matchBinds(loaded, record, allScopes(stack));
   const volumeOf = ({ to }: Pick<Match, 'to'>) => (to && isCopy(to) ? to.volume : '');
   const edited = new Set<string>();
   for (const [volume, uses] of groupBy(matches, volumeOf))
@@ -45,23 +40,13 @@ export function withMigratedBinds(stack: StackScope): StackScope {
   const kept = matches.map((match) =>
     edited.has(volumeOf(match)) ? { ...match, to: undefined } : match,
   );
-  const replaced = (scopes: readonly ServiceScope[]) =>
-    Object.fromEntries(
-      scopes.map((scope) => [
-        scope.key,
-        replaceBinds(
-          scope,
-          remaining,
-          kept.filter((match) => match.scope === scope),
-        ),
-      ]),
-    );
-  const project = { ...loaded.project, services: replaced(enabled) };
-  return {
-    ...stack,
-    project,
-    loaded: { ...loaded, project, disabledServices: replaced(disabled) },
-  };
+  return mapServices(stack, (scope) =>
+    replaceBinds(
+      scope,
+      remaining,
+      kept.filter((match) => match.scope.key === scope.key),
+    ),
+  );
 }
 
 function matchBinds(
@@ -69,17 +54,7 @@ function matchBinds(
   record: MigrationRecord,
   scopes: readonly ServiceScope[],
 ): Match[] {
-  const binds = scopes.flatMap((scope) =>
-    (scope.service.volumes ?? [])
-      .filter(({ type }) => type === 'bind')
-      .map((mount) => ({
-        ...mount,
-        source: mount.source ?? '',
-        service: scope.name,
-        scope,
-        mount,
-      })),
-  );
+  const binds = scopes.flatMap(bindsOf);
   const pathsOf = sourcePaths(loaded, binds, record);
   const matches = binds.map((bind) => {
     const { scope, mount } = bind;
@@ -130,6 +105,7 @@ function replaceBinds(
     .flatMap(({ path, mount }) =>
       nestedBinds(
         record,
+        scope.name,
         { source: path, target: mount.target, readOnly: mount.read_only },
         targets,
       ),

@@ -1,18 +1,16 @@
 /** Decides between a migrated copy and the project's files, when they differ. */
 
 import { posix, resolve } from 'node:path';
-import { contains, copiesBelow } from '../../../../common/stacks/migrated-mounts.ts';
+import { copiesBelow, hasProjectFiles } from '../../../../common/stacks/migrated-mounts.ts';
 import {
   type BindCopy,
   filesDigest,
   type MigrationRecord,
 } from '../../../../common/stacks/migration-record.ts';
 import type * as Compose from '../../../compose/project.ts';
-import { shownPath } from '../local-files.ts';
+import { PLACEHOLDER, shownPath } from '../local-files.ts';
 import { readTree } from '../mounts/local-digest.ts';
 import type { ServiceScope } from '../scope.ts';
-
-const PLACEHOLDER = /(^|\/)\.(gitkeep|gitignore|keep|DS_Store)$/;
 
 export interface CopyUse {
   readonly scope: ServiceScope;
@@ -31,7 +29,8 @@ export function yieldsToProject(
   const use = relative.find(({ mount }) => !mount.read_only) ?? relative[0];
   if (!use) return false;
   const isReadOnly = uses.every(({ mount }) => mount.relative && mount.read_only);
-  if (isReadOnly && uses.some(hasProjectFiles)) return true;
+  if (isReadOnly && uses.some(({ scope, mount }) => hasProjectFiles(scope.deployed, mount.target)))
+    return true;
   const root = resolve(use.mount.source ?? '', posix.relative(use.path, copy.root));
   const skipped = copiesBelow(record, copy.root).map((inner) =>
     posix.relative(copy.root, inner.root),
@@ -39,26 +38,12 @@ export function yieldsToProject(
   const tree = readTree(use.scope.stack.files, root, skipped);
   const differs =
     tree !== undefined &&
-    [...tree.keys()].some((name) => !PLACEHOLDER.test(name)) &&
+    [...tree.keys()].some((name) => !PLACEHOLDER.test(posix.basename(name))) &&
     filesDigest(tree) !== copy.digest;
   if (differs && isReadOnly && copy.digest) return true;
   const ignored = relative.find(isBuildContext) ?? (differs ? use : undefined);
   if (ignored) warnOfIgnored(ignored, copy);
   return false;
-}
-
-/** An earlier deploy has replaced the copy, which is therefore stale. */
-function hasProjectFiles({ scope, mount }: CopyUse): boolean {
-  const {
-    Configs = [],
-    Secrets = [],
-    Mounts = [],
-  } = scope.deployed?.TaskTemplate.ContainerSpec ?? {};
-  return (
-    !Mounts.some(
-      ({ Type, Target = '' }) => Type !== 'tmpfs' && posix.relative(Target, mount.target) === '',
-    ) && [...Configs, ...Secrets].some(({ File }) => contains(mount.target, File?.Name ?? ''))
-  );
 }
 
 function isBuildContext({ scope: { service }, mount }: CopyUse): boolean {

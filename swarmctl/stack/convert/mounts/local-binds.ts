@@ -18,6 +18,7 @@ import {
   walk,
 } from '../local-files.ts';
 import { type StackScope, stackLabels } from '../scope.ts';
+import type { MigratedMount } from '../types.ts';
 import {
   type BindScope,
   hasVolumeOf,
@@ -210,7 +211,11 @@ function copied(scope: BindScope, source: string, hidden: readonly string[]): Mo
       );
     return { copies: copies() };
   }
-  const needsMountPoints = bind.read_only && hidden.some((path) => layout.roots.includes(path));
+  const hasMigratedInside = scope.service.volumes?.some(
+    ({ copy, target }: MigratedMount) => copy && isWithin(target, bind.target),
+  );
+  const needsMountPoints =
+    bind.read_only && (hasMigratedInside || hidden.some((path) => layout.roots.includes(path)));
   if (files.every(isPlaceholder) && !needsMountPoints) {
     const mount = volumeMount(scope, source);
     // A missing read-only directory is probably a typo.

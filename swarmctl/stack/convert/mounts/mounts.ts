@@ -134,7 +134,9 @@ export class Mounts {
               { ...scope, report, layout: this.#layout, bind: volume },
               targets,
             );
-          report.warn(`stays a bind mount of ${volume.source} on the task's node, as deployed`);
+          report.warn(
+            `stays a bind mount of ${volume.source} on the task's node, as deployed; to copy the project's files instead, give them another path`,
+          );
         }
         return {
           mounts: [compact({ ...common, Source: volume.source, BindOptions: bindOptions(volume) })],

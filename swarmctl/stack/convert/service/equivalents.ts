@@ -49,7 +49,10 @@ function keepMounts(wanted: readonly Mount[], current: readonly Mount[]): Mount[
   const identity = ({ Type, Source = '', Target = '' }: Mount) =>
     JSON.stringify([Type, posix.resolve('/', Source), posix.resolve('/', Target)]);
   const byIdentity = new Map(current.map((mount) => [identity(mount), mount]));
-  return wanted.map((mount) => {
+  // The order of mounts has no effect.
+  const isReordered = wanted.every((mount) => byIdentity.has(identity(mount)));
+  const ordered = (isReordered && keepOrder(wanted, current, identity)) || wanted;
+  return ordered.map((mount) => {
     const old = byIdentity.get(identity(mount));
     if (!old) return mount;
     const { CreateMountpoint, ...others } = mount.BindOptions ?? {};

@@ -70,7 +70,7 @@ export function convertPlacement({ service }: ServiceScope): Placement {
 }
 
 export function convertUpdates(
-  { service, report }: ServiceScope,
+  { stack, name, service, report, deployed }: ServiceScope,
   { Labels, Mode, TaskTemplate, EndpointSpec }: ServiceSpec,
 ): Pick<ServiceSpec, 'UpdateConfig' | 'RollbackConfig'> {
   const { deploy = {} } = service;
@@ -87,6 +87,11 @@ export function convertUpdates(
     deploy[key] && updateConfig({ ...defaults, ...deploy[key] }, report.at('deploy', key));
   const [update, rollback] = [written('update_config'), written('rollback_config')];
   if (update) return compact({ UpdateConfig: update, RollbackConfig: rollback });
+  // A migrated service keeps Docker's defaults until an update needs ours, so that its plan is empty.
+  if (stack.migration && deployed && !deployed.UpdateConfig && !stack.replaced?.has(name)) {
+    stack.deferred.add(name);
+    return compact({ RollbackConfig: rollback });
+  }
   const Order = overlaps ? 'start-first' : 'stop-first';
   return {
     UpdateConfig: { Parallelism: 1, FailureAction: 'rollback', Order },

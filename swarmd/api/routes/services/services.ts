@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FastifyRequest } from 'fastify';
+import { isAllowed } from '../../../../common/api/access/roles.ts';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { RELEASES_FEATURE_LEVEL } from '../../../../common/api/workloads/releases.ts';
 import { invalid } from '../../../../common/base/errors.ts';
@@ -80,6 +81,7 @@ import {
   withoutShownOrder,
   withShownOrder,
 } from './docker-update-order.ts';
+import type { Adapted } from './migrated-stack.ts';
 import { resolveNetworks } from './networks.ts';
 
 const FILTERS = ['id', 'label', 'mode', 'name', 'runtime'];
@@ -192,6 +194,22 @@ async function plan(
   });
 }
 
+async function readSpec(
+  manager: ManagerApi,
+  request: FastifyRequest,
+  json: JsonReader,
+  current?: Service,
+): Promise<Adapted> {
+  const spec = serviceSpecFromApi(json);
+  const stack = spec.annotations?.labels[STACK_LABEL];
+  const caller = restrictedAccess(request)?.caller;
+  // Only the stack's deployers may learn what its migration record says.
+  if (!stack || !isRedeploy(json) || (caller && !isAllowed(caller, 'deploy', stack)))
+    return { spec, warnings: [] };
+  const { adaptToMigration } = await import('./migrated-stack.ts');
+  return manager.read((tx) => adaptToMigration(tx, stack, spec, current?.spec));
+}
+
 async function readCreation(
   components: ApiComponents,
   manager: ManagerApi,
@@ -200,7 +218,8 @@ async function readCreation(
   const { node, random } = components;
   const json = await readJson(request);
   checkPortCount(json);
-  const spec = await resolve(node, manager, serviceSpecFromApi(json));
+  const migrated = await readSpec(manager, request, json);
+  const spec = await resolve(node, manager, migrated.spec);
   const { annotations } = spec;
   const named = annotations?.name
     ? spec
@@ -214,6 +233,7 @@ async function readCreation(
   const inUse = await hostListeners(components, request, spec);
   const warnings = [
     ...ownerWarnings(manager, spec),
+    ...migrated.warnings,
     ...bodyWarnings('POST /services/create', json),
   ];
   const notes = { inUse, warnings, isOrderChosen: choosesOrder(request, json) };
@@ -233,7 +253,8 @@ async function readUpdate(
   const json = await readJson(request);
   const current = await manager.read((tx) => lookUp(tx, 'service', request.params.id));
   checkPortCount(json, current.spec);
-  const given = withoutShownOrder(request, serviceSpecFromApi(json), current.spec);
+  const migrated = await readSpec(manager, request, json, current);
+  const given = withoutShownOrder(request, migrated.spec, current.spec);
   const recordsLabels = manager.readLocal((tx) => supportsLevel(tx, ROUTE_LIFETIMES_FEATURE_LEVEL));
   const redeploy = recordsLabels && !rollback ? dockerRedeploy(json, given, current) : undefined;
   const spec = await resolve(node, manager, redeploy?.spec ?? given);
@@ -268,6 +289,7 @@ async function readUpdate(
   const inUse = await hostListeners(components, request, spec, current);
   const warnings = [
     ...ownerWarnings(manager, spec),
+    ...migrated.warnings,
     ...bodyWarnings('POST /services/{id}/update', json),
     ...(redeploy?.warnings ?? []),
   ];

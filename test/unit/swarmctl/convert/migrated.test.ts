@@ -147,3 +147,40 @@ test('placement is adapted until the file decides it', () => {
   const [mount] = run('', 'x-backup: { target: vault }').container.Mounts ?? [];
   assert.ok(Object.values(mount?.VolumeOptions?.Labels ?? {}).includes('vault'));
 });
+
+test("a Compose project stays on its proxy's node while that mounts the socket", () => {
+  const socket = {
+    ...DATA,
+    source: '/run/docker.sock',
+    target: '/s',
+    to: { hostPath: '/run/swarm/swarmd.sock' },
+  };
+  const services = [{ name: 'app_web', constraints: [], pins: ['node.id==n1'], anonymous: [] }];
+  const migration = { ...recordOf(socket), directory: '/srv/wiki', services };
+  const placed = (volumes: string) =>
+    convertWeb('', { migration, rest: `  proxy: { image: a, volumes: [${volumes}] }` }).web
+      .TaskTemplate.Placement?.Constraints;
+  assert.deepEqual([placed('/run/docker.sock:/s'), placed('')], [['node.id==n1'], undefined]);
+});
+
+test("without a record, a bind of Docker's deploy stays if only the directory differs", () => {
+  const run = (source: string, more = {}) => {
+    const Mounts = [{ Type: 'bind', Source: DATA.source, Target: '/data', ...more }];
+    const deployed = new Map([
+      ['app_web', { TaskTemplate: { ContainerSpec: { Image: 'web', Mounts } } }],
+    ]);
+    return `${mounts(convertWeb(`volumes: ["${source}:/data"]`, { deployed }))}`;
+  };
+  assert.equal(run('./data'), '/srv/wiki/data /data');
+  assert.equal(run('/mnt/data'), '/mnt/data /data');
+  assert.match(run('./other'), /^app_other/);
+  assert.match(run('./data', { BindOptions: { CreateMountpoint: true } }), /^app_data/);
+});
+
+test("a migrated service keeps Docker's update defaults until its tasks are replaced", () => {
+  const { UpdateConfig, RollbackConfig: _, ...docker } = convertWeb('').web;
+  const setup = { migration: recordOf(), deployed: new Map([['app_web', docker]]) };
+  const { web, deferred } = convertWeb('', setup);
+  assert.deepEqual(web, docker);
+  assert.deepEqual(convertWeb('', { ...setup, replaced: deferred }).web.UpdateConfig, UpdateConfig);
+});
