@@ -10,14 +10,10 @@ const NAMES_NODE = /^\s*node\.(id|hostname)\s*==/i;
 
 const normalized = (constraint: string) => constraint.replace(/\s/g, '').toLowerCase();
 
-/**
- * Replaces constraints, and adds pins and anonymous volumes. The binds of `spec` are replaced already.
- * `staysOnNode`: the pins apply even without data.
- */
+/** Replaces constraints, and adds pins and anonymous volumes. The binds of `spec` are replaced already. */
 export function withMigratedPlacement(
   spec: ServiceSpec,
   record: MigrationRecord | undefined,
-  staysOnNode: boolean,
 ): ServiceSpec {
   const { ContainerSpec: container, Placement } = spec.TaskTemplate;
   if (!record || !container) return spec;
@@ -39,7 +35,7 @@ export function withMigratedPlacement(
   );
   const isPinned =
     !written.some((one) => NAMES_NODE.test(one)) &&
-    (staysOnNode || declared.some((mount) => needsPin(mount, record)));
+    declared.some((mount) => needsPin(mount, record));
   // Any constraint of the user's own ends those of the whole stack.
   const ofStack = written.length === 0 ? (record.pins ?? []) : [];
   const extra = [...new Set([...ofStack, ...(isPinned ? pins : [])])];

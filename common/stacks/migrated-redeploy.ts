@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Mount, ServiceSpec } from '../api/docker/service-spec.ts';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../api/stacks/stack.ts';
+import { compact } from '../base/compact.ts';
 import { cleanPath } from '../data/names.ts';
 import {
   contains,
@@ -18,7 +19,7 @@ import type { MigrationRecord } from './migration-record.ts';
 
 const mountsOf = (spec: ServiceSpec | undefined) => spec?.TaskTemplate.ContainerSpec?.Mounts ?? [];
 
-/** Changes only mounts, constraints and replicas. An adaptation that `stored` has dropped stays dropped. */
+/** Changes only mounts, placement and replicas. An adaptation that `stored` has dropped stays dropped. */
 export function adaptRedeploy(
   record: MigrationRecord,
   sent: ServiceSpec,
@@ -30,8 +31,17 @@ export function adaptRedeploy(
   const isKept = (pin: string) =>
     !stored || stored.TaskTemplate.Placement?.Constraints?.includes(pin);
   const services = record.services.map((one) => ({ ...one, pins: one.pins.filter(isKept) }));
-  const mounted = { ...sent, TaskTemplate: { ...sent.TaskTemplate, ContainerSpec } };
-  const spec = withMigratedPlacement(mounted, { ...record, services }, true);
+  // Docker records no platforms for some images, and another list would restart the tasks.
+  const { ContainerSpec: before, Placement: placed } = stored?.TaskTemplate ?? {};
+  const platforms = before?.Image === container.Image && {
+    Placement: compact({ ...sent.TaskTemplate.Placement, Platforms: placed?.Platforms }),
+  };
+  const mounted = { ...sent, TaskTemplate: { ...sent.TaskTemplate, ContainerSpec, ...platforms } };
+  const spec = withMigratedPlacement(mounted, {
+    ...record,
+    services,
+    pins: record.pins?.filter(isKept),
+  });
   const staysFinished =
     services.some(({ name, isFinished }) => isFinished && name === sent.Name) &&
     stored?.Mode?.Replicated?.Replicas === 0 &&

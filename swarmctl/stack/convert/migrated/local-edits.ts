@@ -40,7 +40,9 @@ export function yieldsToProject(
     tree !== undefined &&
     [...tree.keys()].some((name) => !PLACEHOLDER.test(posix.basename(name))) &&
     filesDigest(tree) !== copy.digest;
-  if (differs && isReadOnly && copy.digest) return true;
+  // A copy is named after its writer's stack, which may be another one.
+  const isForeign = copy.isWritten && !copy.volume.startsWith(`${use.scope.stack.project.name}_`);
+  if (differs && isReadOnly && copy.digest && !isForeign) return true;
   const ignored = relative.find(isBuildContext) ?? (differs ? use : undefined);
   if (ignored) warnOfIgnored(ignored, copy);
   return false;

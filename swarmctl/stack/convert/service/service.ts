@@ -10,7 +10,6 @@ import {
 } from '../../../../common/api/stacks/stack.ts';
 import { compact } from '../../../../common/base/compact.ts';
 import { hasSchedule } from '../../../../common/formats/cron/labels.ts';
-import { SWARMD_SOCKET } from '../../../../common/stacks/migrated-mounts.ts';
 import { withMigratedPlacement } from '../../../../common/stacks/migrated-placement.ts';
 import {
   literalLabels,
@@ -30,7 +29,7 @@ import { booleanOption, cronLabels, EXTENSION, optionsOf } from '../extensions.t
 import { normalizedImage, writtenImage } from '../images.ts';
 import type { Mounts } from '../mounts/mounts.ts';
 import type { Networks } from '../networks.ts';
-import { definedServices, type ServiceScope, type StackScope, stackLabels } from '../scope.ts';
+import { type ServiceScope, stackLabels } from '../scope.ts';
 import { nonEmpty, sortedBy } from '../values.ts';
 import { convertContainer, convertPreStart } from './container.ts';
 import { keepEquivalents } from './equivalents.ts';
@@ -89,7 +88,7 @@ export function convertService(
     }),
     EndpointSpec: convertEndpoint(scope),
   };
-  const spec = withMigratedPlacement(written, stack.migration, staysOnEngine(stack));
+  const spec = withMigratedPlacement(written, stack.migration);
   return compact({
     Key: key,
     Spec: keepEquivalents({ ...spec, ...convertUpdates(scope, spec) }, scope.deployed),
@@ -97,16 +96,6 @@ export function convertService(
     PreStart: nonEmpty(convertPreStart(scope, container)),
     LiteralLabels: nonEmpty(literalLabelsOf(scope)),
   });
-}
-
-/** The proxy of a migrated Compose project finds containers through the socket of its own node. */
-function staysOnEngine(stack: StackScope): boolean {
-  return (
-    stack.migration?.directory !== undefined &&
-    definedServices(stack).some(({ volumes = [] }) =>
-      volumes.some(({ source }) => source === SWARMD_SOCKET),
-    )
-  );
 }
 
 function literalLabelsOf({ stack, service }: ServiceScope): string[] {

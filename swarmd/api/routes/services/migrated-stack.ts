@@ -19,7 +19,7 @@ export interface Adapted {
 }
 
 const WARNING =
-  'kept the mounts, constraints and replicas that "swarmctl cluster migrate" adapted. To change those, use "swarmctl stack deploy".';
+  'kept the mounts, placement and replicas that "swarmctl cluster migrate" set. To change those, use "swarmctl stack deploy".';
 
 /** Throws SWM_FAILED_PRECONDITION while a cutover is pending. */
 export function adaptToMigration(

@@ -19,7 +19,7 @@ const recordOf = (...binds: MigratedBind[]): MigrationRecord => ({
 
 function copied(source: string, target: string, copy: Partial<BindCopy> = {}): MigratedBind {
   const to = {
-    volume: `copy-${target.slice(1)}`,
+    volume: target === '/data' ? 'app_copy' : `app_${target.slice(1)}`,
     root: source,
     isFile: false,
     isWritten: true,
@@ -51,7 +51,7 @@ for (const [written, source] of [
     for (const directory of [undefined, '/srv/wiki']) {
       const migration = { ...recordOf(copied(source, '/data')), directory };
       const result = convertWeb(`volumes: ["${written}:/data"]`, { migration, env });
-      assert.deepEqual([mounts(result), result.warnings], [['copy-data /data'], []]);
+      assert.deepEqual([mounts(result), result.warnings], [['app_copy /data'], []]);
     }
   });
 }
@@ -59,7 +59,7 @@ for (const [written, source] of [
 test('another source ends the adaptation', () => {
   for (const source of ['./other', '/mnt/data']) {
     const result = convertWeb(`volumes: ["${source}:/data"]`, { migration: recordOf(DATA), env });
-    assert.doesNotMatch(`${mounts(result)}`, /copy-data/);
+    assert.doesNotMatch(`${mounts(result)}`, /app_copy/);
   }
 });
 
@@ -71,9 +71,9 @@ test('renamed and new services find the data, also inside it and around it', () 
       backup: { image: a, volumes: [".:/all:ro"] }`,
     { migration: recordOf(DATA), tree: { README: 'a', 'data/huge': 'x'.repeat(3e6) } },
   );
-  assert.deepEqual(mounts(result, 'wiki'), ['copy-data /data']);
-  assert.deepEqual(mounts(result, 'images'), ['copy-data img /img ro']);
-  assert.deepEqual(mounts(result, 'backup'), ['tmpfs /all', 'copy-data /all/data ro']);
+  assert.deepEqual(mounts(result, 'wiki'), ['app_copy /data']);
+  assert.deepEqual(mounts(result, 'images'), ['app_copy img /img ro']);
+  assert.deepEqual(mounts(result, 'backup'), ['tmpfs /all', 'app_copy /all/data ro']);
 });
 
 test('unreadable local data is no obstacle', () => {
@@ -82,7 +82,7 @@ test('unreadable local data is no obstacle', () => {
   };
   const files = { ...memoryFiles({ 'data/a': 'a' }), list };
   const result = convertWeb('volumes: ["./data:/data"]', { migration: recordOf(DATA), files });
-  assert.deepEqual([mounts(result), result.warnings], [['copy-data /data'], []]);
+  assert.deepEqual([mounts(result), result.warnings], [['app_copy /data'], []]);
 });
 
 test('an edited file reaches the tasks only through a read-only bind', () => {
@@ -91,9 +91,9 @@ test('an edited file reaches the tasks only through a read-only bind', () => {
   );
   const run = (mode: string, text: string) =>
     convertWeb(`volumes: ["./a.conf:/conf:${mode}"]`, { migration, tree: { 'a.conf': text } });
-  assert.deepEqual(mounts(run('ro', 'old')), ['copy-conf a.conf /conf ro']);
+  assert.deepEqual(mounts(run('ro', 'old')), ['app_conf a.conf /conf ro']);
   assert.deepEqual(run('rw', 'old').warnings, []);
-  assert.deepEqual(mounts(run('rw', 'new')), ['copy-conf a.conf /conf']);
+  assert.deepEqual(mounts(run('rw', 'new')), ['app_conf a.conf /conf']);
   assert.match(
     `${run('rw', 'new').warnings}`,
     /add :ro .* "swarmctl stack cp -p app \.\/a.conf web:\/conf"/,
@@ -140,27 +140,12 @@ test('placement is adapted until the file decides it', () => {
     );
   const placed = (...args: Parameters<typeof run>) =>
     run(...args).web.TaskTemplate.Placement?.Constraints;
-  assert.deepEqual(mounts(run('')), ['copy-data /data', 'volume /db']);
+  assert.deepEqual(mounts(run('')), ['app_copy /data', 'volume /db']);
   assert.deepEqual(placed('node.hostname != old'), ['node.hostname!=new', 'node.id==n1']);
   assert.deepEqual(placed('node.hostname==other'), ['node.hostname==other']);
   assert.equal(placed('', 'x-writers: many'), undefined);
   const [mount] = run('', 'x-backup: { target: vault }').container.Mounts ?? [];
   assert.ok(Object.values(mount?.VolumeOptions?.Labels ?? {}).includes('vault'));
-});
-
-test("a Compose project stays on its proxy's node while that mounts the socket", () => {
-  const socket = {
-    ...DATA,
-    source: '/run/docker.sock',
-    target: '/s',
-    to: { hostPath: '/run/swarm/swarmd.sock' },
-  };
-  const services = [{ name: 'app_web', constraints: [], pins: ['node.id==n1'], anonymous: [] }];
-  const migration = { ...recordOf(socket), directory: '/srv/wiki', services };
-  const placed = (volumes: string) =>
-    convertWeb('', { migration, rest: `  proxy: { image: a, volumes: [${volumes}] }` }).web
-      .TaskTemplate.Placement?.Constraints;
-  assert.deepEqual([placed('/run/docker.sock:/s'), placed('')], [['node.id==n1'], undefined]);
 });
 
 test("without a record, a bind of Docker's deploy stays if only the directory differs", () => {
@@ -183,4 +168,10 @@ test("a migrated service keeps Docker's update defaults until its tasks are repl
   const { web, deferred } = convertWeb('', setup);
   assert.deepEqual(web, docker);
   assert.deepEqual(convertWeb('', { ...setup, replaced: deferred }).web.UpdateConfig, UpdateConfig);
+});
+
+test('stale local files do not replace data that another stack writes', () => {
+  const migration = recordOf(copied(DATA.source, '/data', { volume: 'other_data', digest: 'old' }));
+  const result = convertWeb('volumes: ["./data:/data:ro"]', { migration, tree: { 'data/a': 'a' } });
+  assert.deepEqual(mounts(result), ['other_data /data ro']);
 });

@@ -119,6 +119,8 @@ test("Docker's deploy from another directory gets the same task as ours", () => 
   const sent = convertWeb('volumes: ["/laptop/data:/data"]').web;
   for (const stored of [ours, undefined])
     assert.deepEqual(adaptRedeploy(migration, sent, stored), ours);
+  const resolved = convertWeb('volumes: ["/laptop/data:/data"], platform: linux/amd64').web;
+  assert.deepEqual(adaptRedeploy(migration, resolved, ours), ours);
   const { ContainerSpec, Placement } = adaptRedeploy(migration, sent, sent).TaskTemplate;
   assert.deepEqual([ContainerSpec?.Mounts?.[0]?.Source, Placement], ['/laptop/data', {}]);
 });
