@@ -4,6 +4,7 @@ import ts from 'typescript';
 const FOR_CONTAINERS = [
   'common/data/backups/policy.ts',
   'common/workloads/options/hooks.ts',
+  'swarmctl/cluster/migrate/back/scripts.ts',
   'swarmctl/compose/load/schema/volume-policies.ts',
   'worker/engine/container/health/rules.ts',
   'worker/runtime/image/archive/changes.ts',

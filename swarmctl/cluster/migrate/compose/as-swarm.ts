@@ -7,7 +7,7 @@ import type {
   ServiceObject,
   TaskObject,
 } from '../../../../common/api/docker/objects.ts';
-import type { Mount } from '../../../../common/api/docker/service-spec.ts';
+import type { Mount, ServiceSpec } from '../../../../common/api/docker/service-spec.ts';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { cleanPath } from '../../../../common/data/names.ts';
 import { withTag } from '../../../../common/docker/images/pin.ts';
@@ -47,7 +47,12 @@ export interface ComposeContainer {
     readonly Env: readonly string[] | null;
     readonly Labels: StringMap;
   };
-  readonly HostConfig: { readonly RestartPolicy: { readonly Name: string } };
+  readonly HostConfig: {
+    readonly RestartPolicy: { readonly Name: string };
+    readonly PortBindings?: Readonly<
+      Record<string, readonly Record<'HostIp' | 'HostPort', string>[] | null>
+    > | null;
+  };
   readonly Mounts: Container['Mounts'];
 }
 
@@ -125,6 +130,7 @@ export function describeService(
       Mode: isInactive
         ? { ReplicatedJob: {} }
         : { Replicated: { Replicas: found.containers.length } },
+      EndpointSpec: endpointOf(first),
       TaskTemplate: {
         ContainerSpec: {
           Image: withTag(Image),
@@ -209,6 +215,19 @@ function specMounts(
           : [];
       },
     );
+}
+
+function endpointOf({ HostConfig }: ComposeContainer): NonNullable<ServiceSpec['EndpointSpec']> {
+  const Ports = Object.entries(HostConfig.PortBindings ?? {}).flatMap(([key, bindings]) => {
+    const [port, Protocol = 'tcp'] = key.split('/');
+    return (bindings ?? []).map(({ HostIp, HostPort }) => ({
+      Protocol,
+      TargetPort: Number(port),
+      PublishedPort: Number(HostPort) || 0,
+      HostAddresses: [HostIp],
+    }));
+  });
+  return { Ports };
 }
 
 function taskOf(

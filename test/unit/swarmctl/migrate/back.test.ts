@@ -25,16 +25,19 @@ const LIVE = {
   tasks: [task('shop_db', 'old-2')],
   engines: engines([volume('data')]),
 };
-const { batch } = plan(LIVE);
-const OFF = { ...DB, Spec: stoppedSpec(batch.writers[0].workload), PreviousSpec: DB.Spec };
+const { batch = assert.fail() } = plan(LIVE);
+const OFF = {
+  ...service('shop_db', [], stoppedSpec(batch.writers[0]!.workload)),
+  PreviousSpec: DB.Spec,
+};
 const STOPPED = { ...LIVE, services: [OFF], tasks: [] };
 
-function copy(Users, fields = {}) {
-  const Labels = { ...batch.copies[0].labels, [LABELS.writers]: stopMark(OFF) };
+function copy(Users: string[], fields = {}) {
+  const Labels = { ...batch.copies[0]?.labels, [LABELS.writers]: stopMark(OFF) };
   return { ...volume('data', { Labels, Status: { Users } }), nodeId: 'id-new-2', ...fields };
 }
 const SERVING = { services: [DB], volumes: [copy(['shop_db.1'])] };
-const back = (source, target, choices) =>
+const back = (...[source, target, choices]: Parameters<typeof swarms>) =>
   backLines(planBack(...swarms(source, { records: batch.records, ...target }, choices))).join('\n');
 
 test('only a copy that has served goes back', () => {
@@ -64,7 +67,7 @@ test('a move is followed, and a restore under another name is left alone', () =>
 
 test('if the source has run again, a user decides', () => {
   assert.match(back(LIVE, SERVING), /BLOCKED: both sides have written/);
-  const later = (fields) => ({
+  const later = (fields: object) => ({
     ...STOPPED,
     services: [{ ...OFF, Version: { Index: 9 }, ...fields }],
   });
@@ -75,7 +78,7 @@ test('if the source has run again, a user decides', () => {
 });
 
 test('data that no copy brings back, or that others use, blocks the way back', () => {
-  const here = (...services) => back(STOPPED, { ...SERVING, services });
+  const here = (...services: (typeof DB)[]) => back(STOPPED, { ...SERVING, services });
   assert.match(
     here(service('shop_db', [mount('data2')])),
     /BLOCKED: .*did not come from the source/,
@@ -90,7 +93,7 @@ test('data that no copy brings back, or that others use, blocks the way back', (
 test('the scripts swap a directory or a file in place, and keep every old file', (t) => {
   const parent = mkdtempSync(join(tmpdir(), 'swap-'));
   t.after(() => rmSync(parent, { recursive: true }));
-  const run = ([shell, ...args], name) =>
+  const run = ([shell = '', ...args]: readonly string[], name: string) =>
     `${execFileSync(shell, [...args, join(parent, name), parent, name, '.old'])}`.trim();
   const data = join(parent, 'my $data');
   const names = ['*', '-rf', '..two', '.one', 'a b'];

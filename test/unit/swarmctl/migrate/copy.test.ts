@@ -11,24 +11,29 @@ import { engines, mount, plan, service, task, volume } from './swarms.ts';
 /** A target with at most one volume, which only a whole upload creates. */
 function bench() {
   const db = service('db', [mount('data')]);
-  const { batch } = plan({
+  const { batch = assert.fail() } = plan({
     services: [db],
     tasks: [task('db', 'old-2')],
     engines: engines([volume('data')]),
   });
-  const state = { volume: undefined, uploads: 0, version: 1, onUpload() {} };
+  const state = {
+    volume: undefined as { Labels?: object; Status: { Users: string[] } } | undefined,
+    uploads: 0,
+    version: 1,
+    onUpload() {},
+  };
   const cluster = {
     get: async () => state.volume,
     async delete() {
       state.volume = undefined;
     },
-    async upload(_method, _path, body) {
-      assert.equal(state.volume, undefined);
+    async upload(_method: string, _path: string, body: Readable) {
+      assert.equal(Boolean(state.volume), false);
       state.onUpload();
       const tar = new TarReader(body);
       for await (const _ of tar.members());
       state.volume = {
-        Labels: JSON.parse(tar.globals.get('comment').slice(LABELS_COMMENT.length)),
+        Labels: JSON.parse(tar.globals.get('comment')!.slice(LABELS_COMMENT.length)),
         Status: { Users: [] },
       };
       state.uploads++;
@@ -49,7 +54,7 @@ function bench() {
     control,
     engines: new Map([['id-old-2', { api }]]),
   };
-  return { state, copy: async () => (await prepareData(session, batch))() };
+  return { state, copy: async () => (await prepareData(session as never, batch))() };
 }
 
 test('a copy is reused until a writer has run, and a used one is never replaced', async () => {
@@ -61,7 +66,7 @@ test('a copy is reused until a writer has run, and a used one is never replaced'
   await copy();
   assert.equal(state.uploads, 2);
   state.version++;
-  state.volume.Status.Users.push('db.1');
+  state.volume?.Status.Users.push('db.1');
   await assert.rejects(copy(), /has been created or used since the plan/);
 });
 
@@ -74,6 +79,9 @@ test('a copy is abandoned if a task creates the volume during the upload', async
 });
 
 test('an inherited host name is filed under the slot that the agent looks for', () => {
-  const { slot } = derivedName({ serviceAnnotations: { name: 'mq' }, slot: 2 }, { config: {} });
+  const { slot } = derivedName(
+    { serviceAnnotations: { name: 'mq' }, slot: 2 } as never,
+    { config: {} } as never,
+  );
   assert.match(inheritedName('mq', 2, 'a'.repeat(64)), new RegExp(`^${slot}\\w{6}a{12}$`));
 });

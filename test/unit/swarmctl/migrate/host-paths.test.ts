@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Mount } from '../../../../common/api/docker/service-spec.ts';
 import { mountsOf } from '../../../../swarmctl/cluster/migrate/plan/workloads.ts';
 import { engines, plan, service, task } from './swarms.ts';
 
-const bind = (Source, Target = '/data', ReadOnly = false) => ({
+const bind = (Source: string, Target = '/data', ReadOnly = false) => ({
   Type: 'bind',
   Source,
   Target,
   ReadOnly,
 });
 
-function wiki(mounts, hosts = {}) {
+function wiki(mounts: Record<string, Mount[]>, hosts: Record<string, string> = {}) {
   const names = Object.keys(mounts);
   return {
     services: names.map((key) => service(`wiki_${key}`, mounts[key])),
@@ -18,12 +19,12 @@ function wiki(mounts, hosts = {}) {
   };
 }
 
-const shown = ({ batch }) =>
-  batch.services
+const shown = ({ batch }: ReturnType<typeof plan>) =>
+  batch?.services
     .flatMap(({ spec }) => mountsOf(spec))
     .map(
       ({ Source, Target, VolumeOptions }) =>
-        `${Source.replace(/-\w{8}$/, '')}/${VolumeOptions?.Subpath ?? ''} ${Target}`,
+        `${Source?.replace(/-\w{8}$/, '')}/${VolumeOptions?.Subpath ?? ''} ${Target}`,
     );
 
 test('binds within a written directory share its one copy, and their readers stop too', () => {
@@ -31,9 +32,9 @@ test('binds within a written directory share its one copy, and their readers sto
     wiki({ app: [bind('/srv/a')], web: [bind('/srv/a/up', '/www', true), bind('/srv/ab', '/b')] }),
   );
   assert.deepEqual(shown(result), ['wiki_srv-a/ /data', 'wiki_srv-a/up /www', 'wiki_srv-ab/ /b']);
-  assert.equal(result.copies.length, 2);
+  assert.equal(result.copies?.length, 2);
   assert.equal(
-    plan(wiki({ app: [bind('/srv/a')], web: [bind('/srv/a/up', '/www', true)] })).batch.writers
+    plan(wiki({ app: [bind('/srv/a')], web: [bind('/srv/a/up', '/www', true)] })).batch?.writers
       .length,
     2,
   );
@@ -47,13 +48,13 @@ test('a read-only directory keeps seeing the written one below it, which is copi
     'wiki_srv-a-up/ /www/up',
   ]);
   assert.deepEqual(
-    result.batch.copies.map((copy) => copy.bind.hidden),
+    result.batch?.copies.map((copy) => copy.bind?.hidden),
     [[], ['up']],
   );
 });
 
 test('a file is mounted from its volume, and a socket is not copied', () => {
-  const source = (kind) => ({
+  const source = (kind: 'file' | 'other') => ({
     ...wiki({ app: [bind('/srv/acme.json')] }),
     paths: new Map([['id-old-2//srv/acme.json', { kind }]]),
   });
@@ -76,14 +77,21 @@ test('a stack with a bind is only rehearsed without --stop-source', () => {
       {},
       { stopSource: false },
     );
-    assert.deepEqual([batch.isRehearsal, batch.blockers.size], [true, 0]);
+    assert.deepEqual([batch?.isRehearsal, batch?.blockers.size], [true, 0]);
   }
 });
 
 test('other writers below a copied path block it', () => {
   const source = wiki({ app: [bind('/srv/a')] });
   const Mounts = [{ Type: 'bind', Source: '/srv/a/in', Destination: '/d', RW: true }];
-  const container = { Id: 'c', Names: ['/ftp'], State: 'running', Labels: null, Mounts };
+  const container = {
+    Id: 'c',
+    ImageID: '',
+    Names: ['/ftp'],
+    State: 'running',
+    Labels: null,
+    Mounts,
+  };
   assert.match(
     plan({ ...source, engines: engines([], [container]) }).text,
     /BLOCKED: the standalone container ftp/,

@@ -3,12 +3,24 @@ import { test } from 'node:test';
 import { releaseDigest } from '../../../../swarmctl/cluster/migrate/plan/releases.ts';
 import { plan, service, task } from './swarms.ts';
 
-const web = (Image) => service('site_web', [], {}, { ContainerSpec: { Image } });
+const web = (Image: string) => service('site_web', [], {}, { ContainerSpec: { Image } });
 
-function repeat(atSource, here, { isRecorded = true, useExisting = [] } = {}) {
+function repeat(
+  atSource: string,
+  here: string,
+  { isRecorded = true, useExisting = [] as string[] } = {},
+) {
   const digest = releaseDigest(web('app:1').Spec);
   const services = isRecorded
-    ? [{ name: 'site_web', release: { source: digest, target: digest } }]
+    ? [
+        {
+          name: 'site_web',
+          constraints: [],
+          pins: [],
+          anonymous: [],
+          release: { source: digest, target: digest },
+        },
+      ]
     : [];
   const records = new Map([['site', { origin: 'old', binds: [], services }]]);
   return plan(
