@@ -95,7 +95,13 @@ test('finished services run again only with a change, or when they are named', a
     ['app_once', { ...specOf(conversion, 'once'), Mode: { Replicated: { Replicas: 0 } } }],
   ]);
   const run = async (changed: string[], named: string[] = []) => {
-    const Changes = changed.map((Name) => ({ Kind: 'service', Name })) as StackPlan['Changes'];
+    const Changes = changed.map((Name) => ({
+      Kind: 'service',
+      Name,
+      Action: 'update',
+      Restarts: true,
+      Fields: [],
+    })) as StackPlan['Changes'];
     const { Spec } = await withoutReruns(
       { Spec: conversion.spec },
       { migration, deployed, named, dryRun: async () => ({ Changes }), warn: () => {} },
