@@ -27,8 +27,8 @@ export const LABELS = {
   anonymous: 'swarmctl.import.anonymous',
   /** On a copy: the name that the import gave it. */
   name: 'swarmctl.import.name',
-  /** On the copy of a host path that omits directories. */
-  partial: 'swarmctl.import.partial',
+  /** On the copy of a host path that no service writes to: `whole`, or `partial` if it omits directories. */
+  readOnly: 'swarmctl.import.read-only',
   /** On a final copy: the `stopMark` of each writer. */
   writers: 'swarmctl.import.writers',
   /** On the copy of a small host path: its `filesDigest`. */

@@ -1,10 +1,11 @@
 // The plan of the way back. While a used copy exists here it has the data; once it is gone, the source has.
 
-import type { ServiceObject } from '../../../../common/api/docker/objects.ts';
+import type { NodeObject, ServiceObject } from '../../../../common/api/docker/objects.ts';
 import type { Mount } from '../../../../common/api/docker/service-spec.ts';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { shellWord } from '../../../../common/base/text.ts';
+import { isBindName, slotVolumeName } from '../../../../common/data/names.ts';
 import { imageOf } from '../../../../common/docker/images/pin.ts';
 import { containerSpecsOf } from '../../../../common/workloads/options/sidecars.ts';
 import { isWithin } from '../../../base/platform/paths.ts';
@@ -14,12 +15,15 @@ import type { Location } from '../plan/data-plan.ts';
 import { locate } from '../plan/data-plan.ts';
 import { type DataUse, isWriting, type Member, membersOf } from '../plan/data-uses.ts';
 import { section, shownPlace } from '../plan/lines.ts';
+import { findNode } from '../plan/nodes.ts';
 import { isImported, isImportedStack, specAtTarget } from '../plan/objects.ts';
+import { sourceOf } from '../plan/origins.ts';
 import { selectServices } from '../plan/plan.ts';
 import { listed, remarks, type Scope, unique } from '../plan/scope.ts';
-import { hasStayedStopped, wayBack } from '../plan/stopping.ts';
-import { isRenamed, isUsed } from '../plan/volumes.ts';
+import { hasStayedStopped } from '../plan/stopping.ts';
+import { isUsed } from '../plan/volumes.ts';
 import { mountsOf, pathOf, type Workload } from '../plan/workloads.ts';
+import { writerOf } from './writers.ts';
 
 export interface ReturnedCopy {
   /** As on the way in: `from` is at the source. */
@@ -29,6 +33,8 @@ export interface ReturnedCopy {
   readonly isWritable: boolean;
   /** Otherwise the source has the same data, or newer. */
   readonly hasWrites: boolean;
+  /** The services only read it, but a user may have changed it. */
+  readonly mayDiffer: boolean;
 }
 
 export interface BackPlan extends Pick<Scope, 'blockers' | 'notes'> {
@@ -44,7 +50,14 @@ export interface BackPlan extends Pick<Scope, 'blockers' | 'notes'> {
 type Copy = Target['volumes'][number];
 
 export function planBack(source: Source, target: Target, choices: Choices): BackPlan {
-  const scope: Scope = { source, target, choices, mapping: new Map(), ...remarks() };
+  const mapping = new Map<string, NodeObject>();
+  const scope: Scope = { source, target, choices, mapping, ...remarks() };
+  // The binds of a service without tasks are looked for on these nodes.
+  for (const volume of target.volumes) {
+    const from = sourceOf(scope, volume);
+    if (from && isBindName(from.name))
+      mapping.set(from.nodeId, findNode(target.nodes, volume.nodeId, 'target'));
+  }
   const services = selectServices(source, choices);
   const all = membersOf(scope);
   const members = all.filter(({ workload }) => services.includes(workload.service));
@@ -61,7 +74,7 @@ export function planBack(source: Source, target: Target, choices: Choices): Back
     scope.blockers.add(`a stack goes back as a whole: omit --exclude ${Spec.Name}`);
 
   const copies = target.volumes.flatMap((volume) => {
-    const from = sourceOf(scope, volume);
+    const from = destinationOf(scope, volume, members);
     const usesOf = (list: readonly Member[]) =>
       list.flatMap(({ uses }) => uses).filter((use) => from && isIn(use, from));
     if (!from || usesOf(members).length === 0) return [];
@@ -75,9 +88,10 @@ export function planBack(source: Source, target: Target, choices: Choices): Back
   }
   for (const member of members) checkMember(scope, member, copies);
   noteLeftovers(scope, leaving, copies);
-  const writers = members
-    .filter(({ workload }) => workload.state === 'stopped')
-    .map(({ workload, uses }) => ({ workload, wayBack: wayBack(source, workload, uses) }));
+  refuseUnknownVolumes(scope, imported, copies);
+  const writers = members.flatMap(
+    (member) => writerOf(scope, member, imported.includes(member.workload)) ?? [],
+  );
   const { blockers, notes } = scope;
   return {
     title: unique(workloads.map(unitOf)).join(' and '),
@@ -108,7 +122,10 @@ export function backLines({
           `copy volume ${to.text} to ${shownPlace(from)}, whose files are moved aside, and verify it`,
       ),
     ...units.map((unit) => `remove ${unit} here`),
-    ...copies.map(({ to }) => `remove volume ${to.text}`),
+    ...copies.map(
+      ({ to, mayDiffer }) =>
+        `remove volume ${to.text}${mayDiffer ? ', if the source has its files' : ''}`,
+    ),
     ...writers.map(({ workload }) => `start ${workload.name} at the source`),
   ];
   return section(`Plan for ${title}`, [
@@ -121,10 +138,22 @@ function isIn(use: DataUse, { nodeId, name }: Location): boolean {
   return use.nodeId === nodeId && isWithin(use.name, name);
 }
 
-function sourceOf({ source }: Scope, { Labels }: Copy): Location | undefined {
-  const [, id, nodeId = '', name] =
-    /^([^/]+)\/([^/]+)\/(.+)$/s.exec(Labels?.[LABELS.origin] ?? '') ?? [];
-  return name && id === source.cluster.ID ? locate(source, nodeId, name) : undefined;
+/** `docker compose down` gives the next container another anonymous volume. */
+function destinationOf(
+  scope: Scope,
+  volume: Copy,
+  members: readonly Member[],
+): Location | undefined {
+  const origin = sourceOf(scope, volume);
+  const successor = members
+    .flatMap(({ uses }) => uses)
+    .find(
+      ({ workload, slot, mount, isAnonymous }) =>
+        isAnonymous &&
+        workload.replicas.length === 1 &&
+        slotVolumeName({ service: workload.name, slot }, pathOf(mount)) === volume.Name,
+    );
+  return origin && successor ? locate(scope.source, successor.nodeId, successor.name) : origin;
 }
 
 function mountsIn(services: readonly ServiceObject[]): Mount[] {
@@ -145,22 +174,24 @@ function planReturn(
   const { source, target, choices, blockers, notes } = scope;
   const { Name, Labels, Status } = volume;
   const to = locate(target, volume.nodeId, Name);
-  if (isRenamed(volume)) return undefined;
+
   if (Status?.State === 'stale') return void notes.add(`the stale copy ${to.text} stays here.`);
   if (Status?.State === 'moving')
     blockers.add(`volume ${to.text} is moving: wait for that to end.`);
-  for (const service of target.services.filter((one) => !leaving.includes(one))) {
-    if (mountsIn([service]).some(({ Source }) => Source === Name))
-      blockers.add(
-        `service ${service.Spec.Name} also mounts ${Name} here: select it too, or remove it.`,
-      );
-  }
-  // A read-only copy omits the written directories below it, so it must never replace its source.
-  const writing = uses.filter((use) => isWriting(use) && use.name === from.name);
+  const readOnly = Labels?.[LABELS.readOnly];
+  // A partial copy must never replace its source.
   const isWritable =
-    !Labels?.[LABELS.partial] &&
-    (writing.length > 0 ||
+    readOnly !== 'partial' &&
+    ((!readOnly && uses.some(isWriting)) ||
       mountsIn(leaving).some(({ Source, ReadOnly }) => Source === Name && !ReadOnly));
+  const other = target.services.find(
+    (one) => !leaving.includes(one) && mountsIn([one]).some(({ Source }) => Source === Name),
+  );
+  if (other && !isWritable) return undefined;
+  if (other)
+    blockers.add(
+      `service ${other.Spec.Name} also mounts ${Name} here: select it too, or remove it.`,
+    );
   const hasStarted = uses.some(({ workload }) => isImported(scope, workload));
   const hasWrites = isWritable && (isUsed(volume) || hasStarted);
   if (hasWrites) {
@@ -176,7 +207,13 @@ function planReturn(
         `${from.text} may have writes that volume ${to.text} lacks. To move them aside for the data here, add --use-existing ${Name}. ${discard}`,
       );
   }
-  return { from, to, isWritable, hasWrites };
+  return {
+    from,
+    to,
+    isWritable,
+    hasWrites,
+    mayDiffer: !isWritable && (isUsed(volume) || hasStarted),
+  };
 }
 
 /** Blocks if the service has written data here that no copy brings back. */
@@ -186,8 +223,7 @@ function checkMember(scope: Scope, member: Member, copies: readonly ReturnedCopy
   const { name, stack, spec, state } = workload;
   const here = isImported(scope, workload) ? specAtTarget(scope, workload) : undefined;
   if (here || state === 'stopped') for (const text of member.blockers) blockers.add(text);
-  if (state === 'idle' && here)
-    notes.add(`${name} has no replicas at the source: scale it up there if it should run.`);
+
   const [ours, theirs] = [imageOf(here)?.image, imageOf(spec)?.image];
   const isBuilt = source.project && source.images.get(name)?.repoDigests.length === 0;
   if (ours && !isBuilt && !ours.startsWith(`${theirs}`))
@@ -217,6 +253,31 @@ function checkMember(scope: Scope, member: Member, copies: readonly ReturnedCopy
           `${name} has a volume at ${path} that did not come from the source. To leave it here, add --skip-data ${shellWord(`${name}:${path}`)}`,
         );
     }
+  }
+}
+
+/** Without the stack's services, nothing tells whether another volume has taken the place of a copy. */
+function refuseUnknownVolumes(
+  { target, choices, blockers }: Scope,
+  imported: readonly Workload[],
+  copies: readonly ReturnedCopy[],
+): void {
+  const removed = imported
+    .flatMap(({ stack }) => stack ?? [])
+    .filter(
+      (stack) =>
+        !target.records.get(stack)?.pending &&
+        !target.services.some(({ Spec }) => Spec.Labels?.[STACK_LABEL] === stack),
+    );
+  for (const { Name, Labels } of target.volumes.filter(isUsed)) {
+    if (
+      removed.includes(Labels?.[STACK_LABEL] ?? '') &&
+      !choices.skipData.includes(Name) &&
+      !copies.some(({ to }) => to.name === Name)
+    )
+      blockers.add(
+        `the stack has also used volume ${Name}, which would not go back. To leave it here, add --skip-data ${Name}`,
+      );
   }
 }
 

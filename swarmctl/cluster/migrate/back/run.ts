@@ -43,15 +43,30 @@ export async function goBack(session: Session): Promise<void> {
     [...target.records].filter(([name]) => plan.imported.some(({ stack }) => stack === name)),
   );
   try {
+    const redundant = await redundantCopies(session, plan);
     await returnData(session, plan, records);
     await removeServices(session, plan.imported);
-    for (const { to } of plan.copies) await removeCopy(session, to);
+    for (const { to } of redundant) await removeCopy(session, to);
     await startSource(session, plan);
     for (const stack of records.keys()) await removeMigration(context.api, stack);
   } finally {
     await removeHelpers(session);
   }
   say(session, '', `${plan.title}: back at the source`);
+}
+
+/** The copies whose files the source will have. */
+async function redundantCopies(session: Session, { copies }: BackPlan): Promise<ReturnedCopy[]> {
+  const redundant: ReturnedCopy[] = [];
+  for (const copy of copies) {
+    if (!copy.mayDiffer || (await new SourceData(session, copy).hasVolume())) redundant.push(copy);
+    else
+      say(
+        session,
+        `WARNING: the read-only volume ${copy.to.text} differs from ${copy.from.text}, and stays here. To get its files: swarmctl volume export ${copy.to.text} -o FILE`,
+      );
+  }
+  return redundant;
 }
 
 /** If it fails, the services run here again: their volumes are unchanged. */
@@ -77,6 +92,8 @@ async function returnData(
         `${listed(active)} can write to the data at the source: stop that, and repeat the command`,
       );
   };
+  // Records the stops that a user made, so that a repeat starts those services too.
+  await session.control.stop(session, writers);
   for (const copy of plan.copies.filter(({ hasWrites }) => hasWrites)) await prepare(copy);
   await requireIdleSource();
 

@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { errorMessage } from '../../../../common/base/errors.ts';
+import { isBindName } from '../../../../common/data/names.ts';
 import { encodeUtf8, withPrefix } from '../../../../common/formats/tar/entry.ts';
 import { expandSparse } from '../../../../common/formats/tar/expand-sparse.ts';
 import { TarReader } from '../../../../common/formats/tar/reader.ts';
@@ -74,13 +75,28 @@ export class SourceData {
     const kept = this.#outputOf(await this.#result(id));
     say(session, `  the earlier ones are in ${posix.join(posix.dirname(this.#path), kept)}`);
     say(session, `Verifying ${shownPlace(from)}`);
-    if ((await this.#readDigest()) !== sent)
+    if (!(await this.#readDigest(this.#incoming.startsWith(PARENT))).contains(sent))
       throw new CliError(
         `${from.text} differs from volume ${to.text} after the copy: stop what writes to it, and repeat the command`,
       );
   }
 
-  async #stage(id: string): Promise<bigint> {
+  /** Whether the source has every file of the volume. */
+  async hasVolume(): Promise<boolean> {
+    const { from, to } = this.#copy;
+    say(this.#session, `Comparing volume ${to.text} with the source`);
+    const found = isBindName(from.name)
+      ? await new NodeFiles(this.#api).describe(from.name, [])
+      : undefined;
+    if (found?.kind === 'other') return false;
+    const archive = await this.#session.cluster.stream('GET', '/volume-archive', {
+      query: { volume: placeKey(to) },
+    });
+    const here = await TreeDigest.of(expandSparse(archive));
+    return (await this.#readDigest(found?.kind === 'file')).contains(here);
+  }
+
+  async #stage(id: string): Promise<TreeDigest> {
     const digest = new TreeDigest();
     // Docker refuses a symlink that leaves the directory into which it extracts, so that is the root.
     const prefix = encodeUtf8(`${this.#incoming.slice(1)}/`);
@@ -102,18 +118,12 @@ export class SourceData {
         }),
       ),
     );
-    return digest.value;
+    return digest;
   }
 
-  async #readDigest(): Promise<bigint> {
-    const digest = new TreeDigest();
-    const open = await new NodeFiles(this.#api).open(this.#copy.from.name, {
-      isFile: this.#incoming.startsWith(PARENT),
-    });
-    await withTransfer(this.#session, await open(), async (tar) => {
-      for await (const member of new TarReader(tar).members()) await digest.read(member);
-    });
-    return digest.value;
+  async #readDigest(isFile: boolean): Promise<TreeDigest> {
+    const open = await new NodeFiles(this.#api).open(this.#copy.from.name, { isFile });
+    return withTransfer(this.#session, await open(), TreeDigest.of);
   }
 
   /** False if the node lacks the image, or the image a shell or its tools. */

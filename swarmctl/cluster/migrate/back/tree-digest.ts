@@ -1,16 +1,23 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import type { TarMember } from '../../../../common/formats/tar/reader.ts';
-import { REPLACED } from './scripts.ts';
+import { TarReader } from '../../../../common/formats/tar/reader.ts';
 
-/** Sums up the names, kinds and contents of an archive's files, in any order. */
+/** The names, kinds and contents of an archive's files, in any order. */
 export class TreeDigest {
-  /** For hard links: which name comes first differs between archives. */
+  /** By path. Hard links have their file's digest, since their order differs between archives. */
   readonly #contents = new Map<string, string>();
-  #sum = 0n;
 
-  get value(): bigint {
-    return this.#sum;
+  static async of(tar: AsyncIterable<Buffer>): Promise<TreeDigest> {
+    const digest = new TreeDigest();
+    for await (const member of new TarReader(tar).members()) await digest.read(member);
+    return digest;
+  }
+
+  contains(other: TreeDigest): boolean {
+    for (const [path, digest] of other.#contents)
+      if (this.#contents.get(path) !== digest) return false;
+    return true;
   }
 
   /** Passes the member's content on, and counts the member once that has been read. */
@@ -26,8 +33,6 @@ export class TreeDigest {
         ? this.#contents.get(posix.resolve('/', entry.target))
         : hash.digest('base64');
     this.#contents.set(path, digest ?? '');
-    if (!path.startsWith(`/${REPLACED}`))
-      this.#sum += BigInt(`0x${createHash('sha256').update(`${digest}${path}`).digest('hex')}`);
   }
 
   async read(member: TarMember): Promise<void> {

@@ -60,7 +60,10 @@ export interface ComposeContainer {
 export interface ComposeStop {
   /** A later start is not the one that the import stopped. */
   readonly startedAt: number;
-  readonly startsAgain: boolean;
+  /** The ID of the cluster that it moves to. */
+  readonly target: string;
+  /** Otherwise the way back starts it, but does not require it to run. */
+  readonly wasRunning: boolean;
   readonly restartsAlways: boolean;
 }
 
@@ -118,7 +121,7 @@ export function describeService(
   const ID = serviceName(stack, key);
   const declared = file?.services[key];
   const isUp = isRunning(found) && stop?.startedAt !== lastStart(found);
-  const isInactive = file && !declared && !isUp && !stop?.startsAgain;
+  const isInactive = file && !declared && !isUp && !stop;
   const { Image, Cmd, Env, Labels } = first.Config;
 
   const live: ServiceObject = {
@@ -152,7 +155,7 @@ export function describeService(
   }));
   if (isUp || isInactive) return { service: live, tasks, containers };
   const engines = new Map([[nodeId, { containers, volumes: [] }]]);
-  const Spec = { ...stoppedSpec(workloadOf({ tasks, engines }, live)), Name: ID };
+  const Spec = { ...stoppedSpec(workloadOf({ tasks, engines }, live), stop?.target), Name: ID };
   return { service: { ...live, Spec }, tasks, containers };
 }
 
@@ -225,6 +228,7 @@ function endpointOf({ HostConfig }: ComposeContainer): NonNullable<ServiceSpec['
       TargetPort: Number(port),
       PublishedPort: Number(HostPort) || 0,
       HostAddresses: [HostIp],
+      PublishMode: 'host',
     }));
   });
   return { Ports };

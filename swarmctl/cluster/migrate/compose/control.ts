@@ -1,6 +1,7 @@
 // Reads, stops and starts the containers of a Compose project.
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { errorMessage } from '../../../../common/base/errors.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { IMPORT_LIMITS } from '../../../../common/limits/import.ts';
 import { CliError } from '../../../base/cli-error.ts';
@@ -12,6 +13,7 @@ import type { Writer } from '../plan/batch.ts';
 import { listed, unique } from '../plan/scope.ts';
 import { type Workload, workloadOf } from '../plan/workloads.ts';
 import type { Session, SourceControl } from '../session.ts';
+import { say } from '../session.ts';
 import { SIGKILL_STATUS, waitUntilRunning } from '../source/writers.ts';
 import {
   COMPOSE_LABELS,
@@ -58,10 +60,9 @@ export class ComposeControl implements SourceControl {
     );
   }
 
-  async stop(_session: Session, writers: readonly Writer[]): Promise<void> {
+  async stop({ target }: Session, writers: readonly Writer[]): Promise<void> {
     const services = await this.#read(idsOf(writers));
-    const wasStoppedByUser = !(await this.#read()).some((one) => one.stop || isRunning(one));
-    for (const service of services) await this.#record(service, wasStoppedByUser);
+    for (const service of services) await this.#record(service, target.cluster.ID);
     for (const tier of tiersOf(services).reverse()) {
       await Promise.all(
         tier
@@ -99,14 +100,15 @@ export class ComposeControl implements SourceControl {
     await Promise.all(
       containers.map(async ({ Id }) => {
         if (stop?.restartsAlways) await this.#setRestart(Id, 'always');
-        if (stop?.startsAgain) await this.#startContainer(Id);
+        await this.#startContainer(Id);
       }),
     );
+    const workload = workloadOf(session.source, describeService(this.#project, service).service);
+    await waitUntilRunning(session, workload, containers.length).catch((error: unknown) => {
+      if (stop?.wasRunning) throw error;
+      say(session, `WARNING: ${errorMessage(error)}`);
+    });
     await this.#api.delete(`/volumes/${this.#recordName(key)}`).catch(ignoreNotFound);
-    if (stop?.startsAgain) {
-      const workload = workloadOf(session.source, describeService(this.#project, service).service);
-      await waitUntilRunning(session, workload, containers.length);
-    }
   }
 
   /** Retries, since a cluster on the same machine frees its ports a moment after the stack has gone. */
@@ -128,12 +130,13 @@ export class ComposeControl implements SourceControl {
   }
 
   /** A container's labels cannot change, so an empty volume carries the record. */
-  async #record(service: ComposeService, wasStoppedByUser: boolean): Promise<void> {
+  async #record(service: ComposeService, target: string): Promise<void> {
     const { key, containers, stop: earlier } = service;
     if (earlier?.startedAt === lastStart(service)) return;
     const stop: ComposeStop = {
       startedAt: lastStart(service),
-      startsAgain: isRunning(service) || (earlier?.startsAgain ?? wasStoppedByUser),
+      target,
+      wasRunning: earlier?.wasRunning || isRunning(service),
       restartsAlways:
         earlier?.restartsAlways || containers[0].HostConfig.RestartPolicy.Name === 'always',
     };

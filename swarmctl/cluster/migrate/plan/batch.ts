@@ -18,7 +18,7 @@ import { planRecords } from './record.ts';
 import { isOutdated } from './releases.ts';
 import { listed, type Scope, unique } from './scope.ts';
 import { planService, type ServicePlan } from './services.ts';
-import { type WayBack, wayBack } from './stopping.ts';
+import { isElsewhere, type WayBack, wayBack } from './stopping.ts';
 import { routeSuggestions } from './traefik.ts';
 import { planData, requireImportedData } from './volumes.ts';
 import { isLeftOut, shouldServe, type Workload } from './workloads.ts';
@@ -106,6 +106,10 @@ export function planBatch(
       `${workload.name} was imported, but also runs at the source, so their data diverges. Stop it there; or, to import it again, remove ${unitOf(workload)} and its volumes here.`,
     );
   }
+  for (const { workload } of pending.filter((one) => isElsewhere(scope, one.workload)))
+    notes.add(
+      `${workload.name} was stopped for a move to another cluster, which may have newer data.`,
+    );
   for (const { uses } of present) requireImportedData(scope, uses);
   checkNeighbours(scope, pending, unselected);
   const uses = pending.flatMap((member) => member.uses);

@@ -2,10 +2,13 @@
 
 import { posix } from 'node:path';
 import { cleanPath, isBindName } from '../../../../common/data/names.ts';
+import type { BindCopy } from '../../../../common/stacks/migration-record.ts';
 import { isWithin } from '../../../base/platform/paths.ts';
 import { nameForPath } from '../../../stack/convert/values.ts';
-import { type HostPath, placeKey } from '../model.ts';
-import { type DataUse, isDataPath, isWriting, type Member } from './data-uses.ts';
+import { type HostPath, isActive, LABELS, placeKey } from '../model.ts';
+import type { Location } from './data-plan.ts';
+import { type CopiedBind, type DataUse, isDataPath, isWriting, type Member } from './data-uses.ts';
+import { copiesOf, sourceOf } from './origins.ts';
 import type { Scope } from './scope.ts';
 import { mountsOf, pathOf } from './workloads.ts';
 
@@ -51,6 +54,59 @@ export function withBindCopies(
   return members.map((member) => ({ ...member, uses: member.uses.flatMap(resolve) }));
 }
 
+/** A copy parts with whatever else mounts a directory above or below it. */
+export function checkOverlaps(scope: Scope, from: Location, { copy, hidden }: CopiedBind): void {
+  const { source, target, blockers, notes } = scope;
+  for (const volume of target.volumes) {
+    const other = sourceOf(scope, volume);
+    if (
+      other?.nodeId !== from.nodeId ||
+      other.name === from.name ||
+      !overlap(other.name, from.name)
+    )
+      continue;
+    if (
+      volume.Labels?.[LABELS.readOnly] ||
+      hidden.includes(posix.relative(from.name, other.name)) ||
+      isMountedBelow(scope, other, from, copy)
+    )
+      continue;
+    blockers.add(
+      `${from.text} overlaps ${other.text}, whose newer files are in volume ${volume.Name} here. Take that back with --back, then migrate both together, or both with --use-existing PATH.`,
+    );
+  }
+  for (const { Names, Mounts } of (source.engines.get(from.nodeId)?.containers ?? []).filter(
+    isActive,
+  )) {
+    for (const { Type, Source = '', RW } of Mounts ?? []) {
+      if (
+        Type === 'bind' &&
+        RW &&
+        Source !== from.name &&
+        isDataPath(Source) &&
+        isWithin(from.name, Source)
+      )
+        notes.add(
+          `container ${Names[0]?.slice(1)} can write to ${from.text} through ${Source}, and the copy will lack its later writes.`,
+        );
+    }
+  }
+}
+
+/** A written file is not hidden from the read-only copy around it, but is mounted over it. */
+function isMountedBelow(
+  { source }: Scope,
+  inner: Location,
+  outer: Location,
+  { isWritten }: BindCopy,
+): boolean {
+  return (
+    !isWritten &&
+    isWithin(inner.name, outer.name) &&
+    source.paths?.get(placeKey(inner))?.kind === 'file'
+  );
+}
+
 const overlap = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
 
 function contains(outer: DataUse, inner: DataUse): boolean {
@@ -89,7 +145,9 @@ function inCopyOf(scope: Scope, root: DataUse, use: DataUse, inner: readonly Dat
   const directory = scope.source.project?.directory;
   const shown =
     directory && isWithin(root.name, directory) ? posix.relative(directory, root.name) : root.name;
-  const volume = nameForPath(root.workload.stack ?? root.workload.name, shown);
+  // Another stack may have brought the same path.
+  const volume =
+    copiesOf(scope, root)[0]?.Name ?? nameForPath(root.workload.stack ?? root.workload.name, shown);
   const copy = {
     volume,
     root: root.name,

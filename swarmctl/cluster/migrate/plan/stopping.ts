@@ -5,7 +5,7 @@ import { shellWord } from '../../../../common/base/text.ts';
 import { LABELS, nodeName, type Source, type Volume } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
 import { confineTo, satisfies } from './nodes.ts';
-import { listed, shortDigest, unique } from './scope.ts';
+import { listed, type Scope, shortDigest, unique } from './scope.ts';
 import {
   constraintsOf,
   STOP_CONSTRAINT,
@@ -24,8 +24,8 @@ export interface WayBack {
 }
 
 /** One update both stops the service and records how it ran. */
-export function stoppedSpec({ spec, replicas }: Workload): ServiceSpec {
-  const record: StopRecord = { count: spec.Mode?.Replicated?.Replicas, replicas };
+export function stoppedSpec({ spec, replicas }: Workload, target?: string): ServiceSpec {
+  const record: StopRecord = { target, count: spec.Mode?.Replicated?.Replicas, replicas };
   const labelled = {
     ...spec,
     Labels: { ...spec.Labels, [LABELS.stopped]: JSON.stringify(record) },
@@ -90,4 +90,8 @@ export function stopMark({ ID, Spec, PreviousSpec, Version }: ServiceObject): st
 export function hasStayedStopped({ services }: Source, { Labels }: Volume): boolean {
   const marks = services.map(stopMark);
   return Labels?.[LABELS.writers]?.split(',').every((mark) => marks.includes(mark)) ?? false;
+}
+
+export function isElsewhere({ target }: Pick<Scope, 'target'>, { movedTo }: Workload): boolean {
+  return movedTo !== undefined && movedTo !== target.cluster.ID;
 }

@@ -25,9 +25,10 @@ import {
   type VolumeCopy,
 } from './data-plan.ts';
 import { type DataUse, dataUses, expandSource, isWriting } from './data-uses.ts';
-import { isKeptPath } from './host-paths.ts';
+import { checkOverlaps, isKeptPath } from './host-paths.ts';
 import { isSchedulable } from './nodes.ts';
 import { isImported } from './objects.ts';
+import { copiesOf, originOf } from './origins.ts';
 import { remarks, type Scope, unique } from './scope.ts';
 import { hasStayedStopped } from './stopping.ts';
 import { isLeftOut, mountsOf, pathOf, shouldServe, type Workload } from './workloads.ts';
@@ -46,6 +47,7 @@ export function planData(
     const from = locate(scope.source, use.nodeId, use.name);
     const to = locate(scope.target, node.ID, targetName(use, node));
     if (use.volume || use.bind) refuseContainerWriters(scope, from);
+    if (use.bind) checkOverlaps(scope, from, use.bind);
     const isTwin = (one: VolumeCopy) =>
       one.to.text === to.text && use.bind?.copy.digest && isDeepStrictEqual(one.bind, use.bind);
     if (plan.copies.some(isTwin)) continue;
@@ -165,7 +167,9 @@ function planCopy(
       ...own,
       [LABELS.origin]: origin,
       [LABELS.name]: ends.to.name,
-      ...(use.bind?.hidden[0] && { [LABELS.partial]: 'true' }),
+      ...(use.bind?.copy.isWritten === false && {
+        [LABELS.readOnly]: use.bind.hidden.length > 0 ? 'partial' : 'whole',
+      }),
     },
     isServed: sharers.some(({ workload }) => shouldServe(workload)),
     bind: use.bind,
@@ -175,9 +179,7 @@ function planCopy(
   const user = target.services.find(({ Spec }) =>
     mountsOf(Spec).some(({ Source }) => Source === ends.to.name),
   );
-  const earlier = target.volumes.filter(
-    (volume) => volume.Labels?.[LABELS.origin] === origin && !isRenamed(volume),
-  );
+  const earlier = copiesOf(scope, ends.from);
   const used = earlier.find((volume) => user || isUsed(volume));
   if (!used) {
     if (user)
@@ -285,15 +287,6 @@ function destinationOf(
   return undefined;
 }
 
-function originOf({ source }: Scope, { nodeId, name }: Pick<Location, 'nodeId' | 'name'>): string {
-  return `${source.cluster.ID}/${nodeId}/${name}`;
-}
-
-/** A restore under another name has the labels of a copy, but is none. */
-export function isRenamed({ Name, Labels }: Volume): boolean {
-  return (Labels?.[LABELS.name] ?? Name) !== Name;
-}
-
 /** A volume without a status counts as used, since nothing says otherwise. */
 export function isUsed({ Status }: Volume): boolean {
   return Status?.Users.length !== 0;
@@ -330,10 +323,7 @@ function planHostData(
   const to = locate(target, ends.to.nodeId, device ?? ends.to.name);
   const { name, state } = use.workload;
   const isChanging = isWriting(use) && state === 'live';
-  const earlier = target.volumes.filter(
-    ({ Labels }) => Labels?.[LABELS.origin] === originOf(scope, from),
-  );
-  for (const volume of earlier) {
+  for (const volume of copiesOf(scope, from)) {
     const at = locate(target, volume.nodeId, volume.Name);
     if (isUsed(volume))
       blockers.add(

@@ -30,6 +30,8 @@ export interface Replica {
 
 /** Docker forgets the tasks of a service that is scaled down, and with them where its data is. */
 export interface StopRecord {
+  /** The ID of the cluster that it moves to. Absent before 0.5.0. */
+  readonly target?: string | undefined;
   readonly count?: number | undefined;
   readonly replicas: readonly Replica[];
 }
@@ -41,6 +43,8 @@ export interface Workload {
   /** Without the changes that stopped it. */
   readonly spec: ServiceSpec;
   readonly replicas: readonly Replica[];
+  /** The `target` of its stop. */
+  readonly movedTo?: string | undefined;
   /** `stopped`: by an import. `idle`: scaled to 0. `finished`: its tasks have ended for good. */
   readonly state: 'live' | 'stopped' | 'idle' | 'finished';
 }
@@ -100,9 +104,9 @@ export function workloadOf(
   const base = { service, name: service.Spec.Name, stack: Labels[STACK_LABEL], spec };
   const isOff = spec.Mode?.Replicated?.Replicas === 0 || constraints.includes(STOP_CONSTRAINT);
   if (isOff && record) {
-    const { count, replicas } = parseRecord(base.name, record);
+    const { count, replicas, target: movedTo } = parseRecord(base.name, record);
     const mode = count !== undefined && { Mode: { Replicated: { Replicas: count } } };
-    return { ...base, spec: { ...spec, ...mode }, replicas, state: 'stopped' };
+    return { ...base, spec: { ...spec, ...mode }, replicas, movedTo, state: 'stopped' };
   }
   const tasks = source.tasks.filter(({ ServiceID }) => ServiceID === service.ID);
   const replicas = lastTasks(tasks).map((task) => replicaOf(source, spec, task));

@@ -21,12 +21,12 @@ export function swarmControl(manager: ApiClient): SourceControl {
   return {
     inspect: async (id) => ({ tasks: await sourceTasks({ manager }, id), service: await read(id) }),
     async stop(session, writers) {
-      for (const { workload } of writers.filter((one) => one.workload.state === 'live')) {
+      for (const { workload } of writers.filter((one) => one.workload.state !== 'stopped')) {
         for (const { nodeId, anonymous } of workload.replicas) {
           for (const name of Object.values(anonymous))
             await new NodeFiles(engineOf(session, nodeId).api).keepVolume(name);
         }
-        await update(workload, stoppedSpec(workload));
+        await update(workload, stoppedSpec(workload, session.target.cluster.ID));
       }
     },
     async start(session, writers) {

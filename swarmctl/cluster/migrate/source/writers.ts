@@ -98,7 +98,7 @@ export async function activeWriters(
 
 /** Waits until the service runs `count` tasks, or they have completed. */
 export async function waitUntilRunning(
-  { control }: Session,
+  { control, source }: Session,
   { name, service }: Workload,
   count: number,
 ): Promise<void> {
@@ -112,7 +112,9 @@ export async function waitUntilRunning(
     // Seen twice, since a crashing task runs for a moment.
     if (running.filter((id) => before.includes(id)).length >= count) return;
     before = running;
-    if (performance.now() > deadline)
+    // A container that Docker will restart counts as running, so this one has ended for good.
+    const hasFailed = source.project && wanted.some(({ Status }) => Status.State === 'failed');
+    if (hasFailed || performance.now() > deadline)
       throw new CliError(`${name} does not keep running at the source: see its logs there`);
   }
 }

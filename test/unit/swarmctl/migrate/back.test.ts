@@ -117,3 +117,29 @@ test('the scripts swap a directory or a file in place, and keep every old file',
     ['new', 'old'],
   );
 });
+
+test('a writer that a user scaled down starts on the node with its data', () => {
+  const idle = service('shop_db', [mount('data')], { Mode: { Replicated: { Replicas: 0 } } });
+  const choices = { useExisting: ['data'], volume: ['old-2/data'] };
+  const { writers } = planBack(
+    ...swarms({ ...STOPPED, services: [idle] }, { ...SERVING, records: batch.records }, choices),
+  );
+  assert.match(writers[0]?.wayBack.command ?? '', /--replicas 1 .*node.id==id-old-2/);
+});
+
+test('a cluster that did not get the service does not start it at the source', () => {
+  const services = [service('shop_db', [], stoppedSpec(batch.writers[0]!.workload, 'prod'))];
+  assert.match(
+    back({ ...STOPPED, services }, { records: new Map() }),
+    /BLOCKED: .*another cluster, prod/,
+  );
+});
+
+test("a removed stack's other volumes need a decision", () => {
+  const volumes = [
+    ...SERVING.volumes,
+    copy(['shop_db.1'], { Name: 'data17', Labels: DB.Spec.Labels }),
+  ];
+  assert.match(back(STOPPED, { volumes }), /BLOCKED: .*--skip-data data17/);
+  assert.doesNotMatch(back(STOPPED, { volumes }, { skipData: ['data17'] }), /BLOCKED/);
+});

@@ -102,3 +102,12 @@ test('other writers below a copied path block it', () => {
   };
   assert.match(plan(both, {}, { stack: ['wiki'] }).text, /BLOCKED: ftp also writes/);
 });
+
+test('a path that another stack has brought is mounted from its volume, and never copied twice', () => {
+  const Labels = { 'swarmctl.import.origin': 'old/id-old-2//srv/a' };
+  const volumes = [{ Name: 'other', Driver: 'local', Labels, nodeId: 'id-new-2' }];
+  const mounting = (path: string) => plan(wiki({ app: [bind(path, '/data', true)] }), { volumes });
+  assert.deepEqual(shown(mounting('/srv/a')), ['other/ /data']);
+  for (const path of ['/srv', '/srv/a/up'])
+    assert.match(mounting(path).text, /BLOCKED: .* overlaps old-2:\/srv\/a,/);
+});
