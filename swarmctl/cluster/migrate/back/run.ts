@@ -146,12 +146,12 @@ async function taskIds({ context }: Session, workloads: readonly Workload[]): Pr
   const ids: string[] = [];
   for (const filter of unique(
     workloads.map(({ name, stack }) => (stack ? stackFilter(stack) : `service=${name}`)),
-  ))
-    ids.push(
-      ...(await context.api.get<TaskObject[]>('/tasks', filtersQuery([filter]))).map(
-        ({ ID }) => ID,
-      ),
-    );
+  )) {
+    const tasks = await context.api
+      .get<TaskObject[]>('/tasks', filtersQuery([filter]))
+      .catch(ignoreNotFound);
+    ids.push(...(tasks ?? []).map(({ ID }) => ID));
+  }
   return ids;
 }
 

@@ -234,7 +234,12 @@ export function checkDestinations(
       origin.startsWith(`${source.cluster.ID}/`) &&
       !isUsed(volume) &&
       named.every(({ action }) => action === 'replace');
-    if (isOfSharer) continue;
+    // A global service that has run here has a volume of its own on each further node.
+    const isOfGlobal =
+      !planned &&
+      named.every(({ action }) => action === 'keep') &&
+      uses.some(({ name, workload }) => name === volume.Name && workload.spec.Mode?.Global);
+    if (isOfSharer || isOfGlobal) continue;
     if (isLeftover) obsolete.push(at);
     else
       blockers.add(
