@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { DOCKER_SWARM, DockerSource } from '../docker-source.ts';
 import { converges, image, type Lab, lines, noLab } from '../lab.ts';
+import { interrupt } from '../migration/interrupt.ts';
 
 /** The kinds of data, secrets and images that an import from Docker meets, and its failures. */
 const skip = noLab;
@@ -96,13 +97,26 @@ test('lone services, a finished job and an unused secret, onto another node', {
     );
   assert.doesNotMatch(await old.docker('service', 'ls'), /helper/);
 
-  for (const command of new Set(
-    lines(output).filter((line) => line.startsWith('  docker service')),
-  ))
-    await old.shell(`ssh old-manager ${JSON.stringify(command)} --detach`);
+  await exec('lone.1', 'touch', '/data/.newer');
+  const [, back] = /^The way back.*\n(.*)/m.exec(output) ?? assert.fail(output);
+  const command = ['client', ...old.onLaptop('sh', '-c', `${back} --yes`)];
+  assert.ok(await interrupt(lab, command, (step) => step.startsWith('Copying ')));
+  assert.equal(await swarmctl('--cluster', 'ps', '-q'), '');
+  await old.migrate(0, ...CUTOVER);
+  assert.equal(lines(await swarmctl('--cluster', 'ps', '-qf', 'name=agent')).length, 3);
+  await old.shell(`${back} --yes`);
   await old.runs('lone', 'agent');
   for (const name of ['lone', 'agent']) assert.equal(await old.exec(name, 'sh', '-c', LIST), files);
+  await old.exec('lone', 'test', '-e', '/data/.newer');
+
+  await old.migrate(0, ...CUTOVER, '--service', 'lone');
+  await old.docker('service', 'scale', '-d', 'lone=1');
+  await old.runs('lone');
   assert.match(await old.migrate(1, ...CUTOVER, '--service', 'lone'), /also runs at the source/);
+  assert.match(
+    await old.migrate(1, '--yes', '--back', '--service', 'lone'),
+    /both sides have written/,
+  );
 });
 
 test('an image volume survives a failed cutover, a killed one and a later deploy', {
@@ -131,15 +145,10 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
     await old.exec('notes_app', 'touch', '/tmp/go').catch(() => {});
   };
 
-  const removeCopy = async () =>
-    lab.swarmctl(
-      'worker-2',
-      'volume',
-      'rm',
-      await lab.swarmctl('worker-2', 'volume', 'ls', '-qf', 'name=notes_app'),
-    );
-  const [failure] = await Promise.all([old.migrate(1, ...flags), duringStop(removeCopy)]);
+  const takeName = () => lab.swarmctl('worker-2', 'volume', 'create', 'notes_extra');
+  const [failure] = await Promise.all([old.migrate(1, ...flags), duringStop(takeName)]);
   assert.match(failure, /Restarted notes_app at the source/);
+  await lab.swarmctl('worker-2', 'volume', 'rm', 'notes_extra');
   assert.doesNotMatch(await swarmctl('--cluster', 'volume', 'ls', '-q'), /notes/);
   await old.runs('notes_app');
   assert.equal(await old.exec('notes_app', 'sh', '-c', LIST), files);
@@ -152,7 +161,7 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
     ...old.migrateCommand(...flags),
   );
   await duringStop(async () => process.kill(Number(project.read('pid')), 'SIGKILL'));
-  assert.match((await killed).stdout, /docker service update --replicas 1 /);
+  assert.match((await killed).stdout, /swarmctl cluster migrate .*--back/);
   await old.migrate(0, ...flags);
   assert.equal(await exec('notes_app.1', 'sh', '-c', LIST), files);
   assert.equal(await old.onWorker('ps', '-aqf', 'label=swarmctl.import.helper=temporary'), '');
@@ -170,7 +179,7 @@ test('an image volume survives a failed cutover, a killed one and a later deploy
   assert.equal(await exec('notes_app.1', 'sh', '-c', LIST), files);
 });
 
-test('a service never starts on an empty host path', { skip }, async () => {
+test('a service never starts on a kept host path that is empty', { skip }, async () => {
   const fill = 'mkdir -p /srv/files && echo kept >/srv/files/file';
   await lab.exec('old-worker', 'sh', '-c', fill);
   await create(
@@ -185,12 +194,9 @@ test('a service never starts on an empty host path', { skip }, async () => {
   await old.runs('files');
   const flags = [...CUTOVER, '--service', 'files'];
   const provided = [...flags, '--use-existing', '/srv/files'];
-  assert.match(
-    await old.migrate(1, ...flags),
-    /BLOCKED: files mounts the host path old-worker:\/srv\/files/,
-  );
+  assert.match(await old.migrate(0, ...flags, '--dry-run'), /copy .*old-worker:\/srv\/files/);
   assert.match(await old.migrate(1, ...provided), /BLOCKED: .*First stop the writer/);
-  assert.match(await old.migrate(1, ...flags, '--no-start'), /service files: not started/);
+  assert.match(await old.migrate(0, ...provided, '--no-start'), /service files: not started/);
   await lab.exec('worker-2', 'mkdir', '/srv/files');
   assert.match(await old.migrate(1, ...provided), /worker-2:\/srv\/files has no files/);
   await lab.exec('worker-2', 'sh', '-c', fill);

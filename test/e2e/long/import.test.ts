@@ -1,12 +1,11 @@
 // @covers swarmctl/cluster/migrate
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { pushDebianImage } from '../debian-image.ts';
 import { DOCKER_SWARM, DockerSource } from '../docker-source.ts';
-import { converges, image, type Lab, lines, noLab } from '../lab.ts';
+import { converges, image, type Lab, lines, noLab, QUICK } from '../lab.ts';
 
 /** One stack moves in from Docker 26.1 over ssh, and back. Each test continues where the last ended. */
 const skip = noLab;
@@ -147,31 +146,61 @@ test('the cutover carries every acknowledged row, the secret and the config', {
 test('the original Compose file and a repeat keep what was written since', { skip }, async () => {
   await inDb(...PSQL, 'INSERT INTO events VALUES (-1)');
   const rows = await inDb(...PSQL, ROWS);
-  assert.doesNotMatch(await swarmctl('stack', 'deploy', '-f', project.file, 'shop'), /restarts/);
+  assert.match(await swarmctl('stack', 'deploy', '-f', project.file, 'shop'), /has no changes/);
   const output = await old.migrate(0, ...SHOP, '--stop-source');
   assert.equal(await inDb(...PSQL, ROWS), rows);
   assert.equal(await swarmctl('secret', 'ls', '--format', '{{.Name}}'), 'shop_password');
 
-  await old.shell(
-    /swarmctl service update --route-add .*/.exec(output)?.[0] ?? assert.fail(output),
-  );
+  const [, routes] = /x-routes: (\[.*\])/.exec(output) ?? assert.fail(output);
+  project.replace('compose.yaml', '"web":{', `"web":{"x-routes": ${routes},`);
+  await swarmctl('stack', 'deploy', '-f', project.file, 'shop');
   const address = `shop.test:443:${lab.address(lab.manager)}`;
   const page = () =>
     lab.client('curl', '-ksS', '--noproxy', '*', '--resolve', address, 'https://shop.test/');
   await converges(async () => assert.equal((await page()).stdout, 'the shop'));
 });
 
-test("the guide's way back carries the new rows", { skip }, async () => {
+test('the way back carries the new rows', { skip }, async () => {
   const rows = await inDb(...PSQL, ROWS);
-  const guide = readFileSync('docs/guides/migrating.md', 'utf8');
-  const [, script = assert.fail('no commands')] =
-    /## Go back to Docker Swarm.*?```sh\n(.*?)```/s.exec(guide) ?? [];
-  await old.shell(script.replaceAll(' busybox ', ` ${image('busybox')} `));
-  await old.runs('shop_db');
+  await old.migrate(0, ...SHOP, '--back');
   assert.equal(await old.exec('shop_db', ...PSQL, ROWS), rows);
+  assert.equal(await swarmctl('--cluster', 'volume', 'ls', '-q'), '');
+});
+
+test('a reservation that fits no node blocks before anything stops', { skip }, async () => {
+  // Lab hosts are all of one size, so a service takes up the new node's CPUs.
+  const format = ['--format', '{{.Description.Resources.NanoCPUs}}'];
+  const cpus = Number(await swarmctl('node', 'inspect', ...format, 'worker-1')) / 1e9;
+  const holder = ['--name=holder', '--constraint=node.role==worker', `--reserve-cpu=${cpus}`];
+  await swarmctl('service', 'create', ...QUICK, ...holder, image('nginx'));
+  await old.docker('service', 'update', '--reserve-cpu', '0.5', 'shop_db');
+  const containers = await old.onWorker('ps', '-q');
+  for (const flag of ['--dry-run', '--no-start', '--stop-source'])
+    assert.match(await old.migrate(1, ...SHOP, flag), /BLOCKED: shop_db would not start here/);
+  assert.equal(await old.onWorker('ps', '-q'), containers);
+  await swarmctl('service', 'rm', 'holder');
+  await converges(() => old.migrate(0, ...SHOP, '--dry-run'));
+  await old.docker('stack', 'rm', 'shop');
+});
+
+test('the cutover brings a release that the source got after the rehearsal', { skip }, async () => {
+  for (const [RELEASE, ...flags] of [['1'], ['2', '--stop-source']]) {
+    const web = {
+      image: image('nginx'),
+      environment: { RELEASE },
+      deploy: { endpoint_mode: 'dnsrr' },
+    };
+    project.compose({ version: '3.9', services: { web } });
+    await old.docker('stack', 'deploy', '--detach=false', '-c', project.file, 'site');
+    await old.migrate(0, '--stack', 'site', '--yes', ...flags);
+    assert.equal(
+      await swarmctl('--cluster', 'exec', 'site_web.1', 'sh', '-c', 'echo $RELEASE'),
+      RELEASE,
+    );
+  }
   assert.match(
-    await old.migrate(1, ...SHOP, '--stop-source'),
-    /BLOCKED: volume worker-1\/shop_data has been used here/,
+    await swarmctl('stack', 'deploy', '--dry-run', '-f', project.file, 'site'),
+    /has no changes/,
   );
 });
 

@@ -1,0 +1,4 @@
+import { COMPOSE } from '../migration/origins.ts';
+import { describeAbandonedReturns } from '../migration/suites.ts';
+
+describeAbandonedReturns(COMPOSE, 2, 2);

@@ -1,0 +1,4 @@
+import { COMPOSE } from '../migration/origins.ts';
+import { describeGuide } from '../migration/suites.ts';
+
+describeGuide(COMPOSE);

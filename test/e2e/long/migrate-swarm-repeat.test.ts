@@ -1,0 +1,4 @@
+import { SWARM } from '../migration/origins.ts';
+import { describeRepeats } from '../migration/suites.ts';
+
+describeRepeats(SWARM);

@@ -1,0 +1,4 @@
+import { SWARM } from '../migration/origins.ts';
+import { describeAbandonedCutovers } from '../migration/suites.ts';
+
+describeAbandonedCutovers(SWARM);

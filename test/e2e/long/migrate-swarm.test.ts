@@ -1,0 +1,4 @@
+import { SWARM } from '../migration/origins.ts';
+import { describeGuide } from '../migration/suites.ts';
+
+describeGuide(SWARM);
