@@ -10,6 +10,7 @@ import type {
   TaskObject,
 } from '../../../common/api/docker/objects.ts';
 import type { MigrationRecord } from '../../../common/stacks/migration-record.ts';
+import { ORIGIN_LABEL } from '../../../common/stacks/migration-record.ts';
 import { isWithin } from '../../base/platform/paths.ts';
 
 export type StringMap = Readonly<Record<string, string>>;
@@ -18,7 +19,7 @@ export type FileKind = 'secret' | 'config';
 /** These labels and the stacks' records are all state of an import, so any machine can resume it. */
 export const LABELS = {
   /** At the target: the ID of the source swarm or secret; `SWARM/NODE/NAME` for a volume. */
-  origin: 'swarmctl.import.origin',
+  origin: ORIGIN_LABEL,
   /** On a target node: the IDs of the source nodes that it replaces. */
   nodes: 'swarmctl.import.nodes',
   /** On a source service: its `StopRecord`. */

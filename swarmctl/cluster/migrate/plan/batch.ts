@@ -93,7 +93,7 @@ export function planBatch(
   for (const { workload } of members) {
     if (isLeftOut(workload) && !source.project)
       notes.add(
-        `job ${workload.name} has ended, and is left out so that it does not run again. Creating or deploying it here runs it.`,
+        `job ${workload.name} has ended, and is left out so that it does not run again. ${workload.stack ? 'A deploy that changes the stack, or names it with --service,' : 'Creating it here'} runs it.`,
       );
     for (const text of routeSuggestions(
       workload.spec,

@@ -2,6 +2,7 @@
 
 import type { Mount } from '../../../../common/api/docker/service-spec.ts';
 import { cleanPath } from '../../../../common/data/names.ts';
+import { SWARMD_SOCKET } from '../../../../common/stacks/migrated-mounts.ts';
 import type {
   MigratedBind,
   MigratedService,
@@ -12,7 +13,7 @@ import { mapConstraint } from './nodes.ts';
 import { releaseDigest } from './releases.ts';
 import type { Scope } from './scope.ts';
 import { unique } from './scope.ts';
-import { type ServicePlan, SWARMD_SOCKET, socketMounts, staysOnEngine } from './services.ts';
+import { type ServicePlan, socketMounts, staysOnEngine } from './services.ts';
 import { constraintsOf, pathOf } from './workloads.ts';
 
 /** By stack. Keeps what earlier runs recorded of other services. */

@@ -13,7 +13,11 @@ import {
   MANY_WRITERS,
   WRITERS_LABEL,
 } from '../../../../common/data/volume-policy.ts';
-import { copyMount } from '../../../../common/stacks/migrated-mounts.ts';
+import {
+  copyMount,
+  DOCKER_SOCKETS,
+  SWARMD_SOCKET,
+} from '../../../../common/stacks/migrated-mounts.ts';
 import { hostnameOf, LABELS, nodeName, type SourceImage } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
 import { confineTo, isSchedulable, mapConstraint, satisfies } from './nodes.ts';
@@ -31,8 +35,6 @@ import {
   withMounts,
 } from './workloads.ts';
 
-const DOCKER_SOCKET = /^(\/var)?\/run\/docker\.sock$/;
-export const SWARMD_SOCKET = '/run/swarm/swarmd.sock';
 const ARCHITECTURES = new Map([
   ['x86_64', 'amd64'],
   ['aarch64', 'arm64'],
@@ -51,7 +53,7 @@ export interface ServicePlan {
 }
 
 export function socketMounts(spec: ServiceSpec): Mount[] {
-  return mountsOf(spec).filter(({ Source = '' }) => DOCKER_SOCKET.test(Source));
+  return mountsOf(spec).filter(({ Source = '' }) => DOCKER_SOCKETS.includes(Source));
 }
 
 export function planService(
