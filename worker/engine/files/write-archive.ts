@@ -14,6 +14,8 @@ import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
 import { checkLimit } from '../../../common/limits/limit.ts';
 import { tarEntries } from '../../runtime/image/archive/tar-entries.ts';
 import type { HeldFile } from '../../runtime/system/held-file.ts';
+import { using } from '../../runtime/system/held-file.ts';
+import { systemError } from '../../runtime/system/libc.ts';
 import type { RootedFs } from '../../runtime/system/rooted-fs.ts';
 import { DirectoryTimes } from './tree/directory-times.ts';
 import { applyMetadata } from './tree/entry.ts';
@@ -73,7 +75,11 @@ async function writeEntry(
     const existing = await lstat(dir.child(name)).catch(() => undefined);
     if (existing) checkOverwrite(entry, existing.isDirectory(), options);
     const merges = entry.type === 'directory' && existing?.isDirectory();
-    if (existing && !merges) await removeTree(dir, name);
+    if (existing && !merges) {
+      if (using(dir.hold(name), (file) => file.mountId() !== dir.mountId()))
+        return writeMounted(dir, name, member);
+      await removeTree(dir, name);
+    }
     if (entry.type === 'link') return makeLink(target, entry, dir.child(name));
     const file = merges ? dir.holdDirectory(name) : await makeFile(dir, name, entry);
     try {
@@ -83,6 +89,18 @@ async function writeEntry(
       file.close();
     }
   });
+}
+
+/** Writes in place: from outside the container's namespace, an unlink would silently detach the mount. */
+async function writeMounted(dir: HeldFile, name: Buffer, member: TarMember): Promise<void> {
+  const file = dir.hold(name);
+  try {
+    if (member.entry.type !== 'file' || !file.stats().isFile())
+      throw systemError('EBUSY', 'replace a mount point');
+    await writeContent(await open(file.path, 'w'), member);
+  } finally {
+    file.close();
+  }
 }
 
 /** A hard link's target is an entry of the same archive, so it is under the same directory. */

@@ -1,4 +1,12 @@
-import { closeSync, constants, fstatSync, openSync, readlinkSync, type Stats } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  type Stats,
+} from 'node:fs';
 import { type FileHandle, open, opendir, readdir } from 'node:fs/promises';
 import { ignoringErrors } from '../../../common/base/system-errors.ts';
 import { ARCHIVE_LIMITS } from '../../../common/limits/image.ts';
@@ -46,6 +54,13 @@ export class HeldFile {
 
   stats(): Stats {
     return fstatSync(this.#fd);
+  }
+
+  /** Unlike the device number, this also tells a bind mount from its parent. */
+  mountId(): number {
+    return Number(
+      /^mnt_id:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${this.#fd}`, 'latin1'))?.[1],
+    );
   }
 
   /** Where a link leads to. */

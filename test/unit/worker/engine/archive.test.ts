@@ -56,6 +56,28 @@ describe('files in and out of containers', { skip: skipReason }, () => {
     return demultiplexed(stream);
   };
 
+  it('writes to a mounted file in place, and detaches no mount', async () => {
+    const Source = join(secret, 'mounted.txt');
+    await writeFile(Source, 'the old content');
+    const Mounts = [
+      { Type: 'bind', Source, Target: '/rw' },
+      { Type: 'bind', Source, Target: '/ro', ReadOnly: true },
+    ];
+    const { id } = await lab.engine.create(
+      { Image: 'busybox', Cmd: ['sleep', '600'], HostConfig: { Mounts } },
+      {},
+    );
+    await lab.engine.startContainer(id);
+    const put = (...entries: Parameters<typeof packed>[0]) =>
+      lab.engine.archivePut(id, '/', packed(entries), { noOverwriteDirNonDir: true });
+    await put({ name: 'rw', text: 'new' });
+    await assert.rejects(put({ name: 'ro', text: 'other' }), /read-only/);
+    await assert.rejects(put({ name: 'rw', type: 'symlink', linkname: 'ro' }), /is a mount point/);
+    await sh(id, 'echo er >>/rw');
+    assert.equal(await readFile(Source, 'utf8'), 'newer\n');
+    await rm(Source);
+  });
+
   for (const running of [true, false]) {
     it(`copies both ways with a container that ${running ? 'runs' : 'does not run'}`, async () => {
       const { engine } = lab;
