@@ -15,6 +15,7 @@ import { specDeployer } from './apply/services.ts';
 import { COMPOSE_LABELS, nodeOf, withStackLabel } from './compose/as-swarm.ts';
 import { ComposeControl } from './compose/control.ts';
 import { ComposeDeployer } from './compose/deployer.ts';
+import { inactiveServices } from './compose/inactive.ts';
 import type { Source, Target } from './model.ts';
 import { selectServices } from './plan/plan.ts';
 import { unique } from './plan/scope.ts';
@@ -82,6 +83,7 @@ async function openProject(context: Context, engine: Engine, flags: MigrateFlags
   const described = await control.describe();
   const services = described.map(({ service }) => service);
   const directory = services[0]?.Spec.Labels?.[COMPOSE_LABELS.directory];
+  if (loaded && directory) services.push(...inactiveServices(loaded, directory, services));
   const reached = new Map([[node.ID, engine]]);
   const found = await surveySource(
     { cluster: { ID: node.ID }, nodes: [node], services, networks: [], secret: [], config: [] },

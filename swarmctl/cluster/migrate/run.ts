@@ -42,7 +42,10 @@ async function moveIn(session: Session): Promise<void> {
   const stopped = new Set(
     plan.batches
       .flatMap(({ writers }) => writers)
-      .filter(({ workload }) => workload.state === 'stopped'),
+      .filter(
+        ({ workload }) =>
+          workload.state === 'stopped' && (workload.movedTo || !session.source.project),
+      ),
   );
   if (flags.dryRun || (possible.length === 0 && plan.batches.length > 0))
     say(session, 'Nothing was changed.');

@@ -13,7 +13,7 @@ import { type Choices, LABELS, type Source, type Target } from '../model.ts';
 import { namesOf, unitOf, type Writer } from '../plan/batch.ts';
 import type { Location } from '../plan/data-plan.ts';
 import { locate } from '../plan/data-plan.ts';
-import { type DataUse, isWriting, type Member, membersOf } from '../plan/data-uses.ts';
+import { type DataUse, isChosen, isWriting, type Member, membersOf } from '../plan/data-uses.ts';
 import { section, shownPlace } from '../plan/lines.ts';
 import { findNode } from '../plan/nodes.ts';
 import { isImported, isImportedStack, specAtTarget } from '../plan/objects.ts';
@@ -77,7 +77,17 @@ export function planBack(source: Source, target: Target, choices: Choices): Back
     const from = destinationOf(scope, volume, members);
     const usesOf = (list: readonly Member[]) =>
       list.flatMap(({ uses }) => uses).filter((use) => from && isIn(use, from));
-    if (!from || usesOf(members).length === 0) return [];
+    const isOfStack = imported.some(({ stack }) => stack && stack === volume.Labels?.[STACK_LABEL]);
+    if (
+      !from ||
+      !(usesOf(members).length > 0 || isOfStack || isChosen(scope, from.nodeId, from.name))
+    )
+      return [];
+    if (
+      !isBindName(from.name) &&
+      !source.engines.get(from.nodeId)?.volumes.some(({ Name }) => Name === from.name)
+    )
+      return [];
     return planReturn(scope, { volume, from, uses: usesOf(all), leaving }) ?? [];
   });
   for (const [first, second] of groupBy(copies, ({ from }) => from.text).values()) {
@@ -183,6 +193,7 @@ function planReturn(
   const isWritable =
     readOnly !== 'partial' &&
     ((!readOnly && uses.some(isWriting)) ||
+      (!readOnly && uses.length === 0 && isUsed(volume)) ||
       mountsIn(leaving).some(({ Source, ReadOnly }) => Source === Name && !ReadOnly));
   const other = target.services.find(
     (one) => !leaving.includes(one) && mountsIn([one]).some(({ Source }) => Source === Name),
@@ -190,7 +201,7 @@ function planReturn(
   if (other && !isWritable) return undefined;
   if (other)
     blockers.add(
-      `service ${other.Spec.Name} also mounts ${Name} here: select it too, or remove it.`,
+      `service ${other.Spec.Name} also mounts ${Name} here: ${source.project ? 'remove its stack with "swarmctl stack rm", which keeps the data, and take that project back next' : 'select it too, or remove it'}.`,
     );
   const hasStarted = uses.some(({ workload }) => isImported(scope, workload));
   const hasWrites = isWritable && (isUsed(volume) || hasStarted);
@@ -212,7 +223,7 @@ function planReturn(
     to,
     isWritable,
     hasWrites,
-    mayDiffer: !isWritable && (isUsed(volume) || hasStarted),
+    mayDiffer: !isWritable && (isUsed(volume) || hasStarted || uses.length === 0),
   };
 }
 

@@ -63,7 +63,7 @@ async function redundantCopies(session: Session, { copies }: BackPlan): Promise<
     else
       say(
         session,
-        `WARNING: the read-only volume ${copy.to.text} differs from ${copy.from.text}, and stays here. To get its files: swarmctl volume export ${copy.to.text} -o FILE`,
+        `WARNING: volume ${copy.to.text} differs from ${copy.from.text}, and stays here. To get its files: swarmctl volume export ${copy.to.text} -o FILE`,
       );
   }
   return redundant;

@@ -180,7 +180,7 @@ export function withStackLabel(project: string, volume: Volume): Volume {
   return { ...volume, Labels: Object.fromEntries(labels) };
 }
 
-function meta(
+export function meta(
   Index: number,
   CreatedAt: string,
 ): Pick<ServiceObject, 'Version' | 'CreatedAt' | 'UpdatedAt'> {

@@ -10,7 +10,7 @@ import type { Location } from './data-plan.ts';
 import { type CopiedBind, type DataUse, isDataPath, isWriting, type Member } from './data-uses.ts';
 import { copiesOf, sourceOf } from './origins.ts';
 import type { Scope } from './scope.ts';
-import { mountsOf, pathOf } from './workloads.ts';
+import { isLeftOut, mountsOf, pathOf } from './workloads.ts';
 
 /** Programs on the host keep these current, so a copy would go stale. */
 const HOST_MANAGED = /^\/(var\/lib\/(docker|containerd)|etc\/letsencrypt)(\/|$)/;
@@ -41,6 +41,7 @@ export function withBindCopies(
     if (use.mount.Type !== 'bind') return [use];
     const root = roots.find((one) => contains(one, use));
     if (root && !staying.includes(use)) return [inCopyOf(scope, root, use, [])];
+    if (isLeftOut(use.workload) && factsOf(scope, use).kind === 'other') return [];
     if (!copied.includes(use)) return [use];
     const inner = roots.filter((one) => contains(use, one));
     const first = copied.find(({ name }) => name === use.name) ?? use;
@@ -143,8 +144,11 @@ function mustStay(scope: Scope, use: DataUse, binds: readonly DataUse[]): boolea
 function inCopyOf(scope: Scope, root: DataUse, use: DataUse, inner: readonly DataUse[]): DataUse {
   const { kind, digest } = factsOf(scope, root);
   const directory = scope.source.project?.directory;
+  // The prefix keeps the name apart from that of a seeded volume of the same path.
   const shown =
-    directory && isWithin(root.name, directory) ? posix.relative(directory, root.name) : root.name;
+    directory && isWithin(root.name, directory)
+      ? `./${posix.relative(directory, root.name)}`
+      : root.name;
   // Another stack may have brought the same path.
   const volume =
     copiesOf(scope, root)[0]?.Name ?? nameForPath(root.workload.stack ?? root.workload.name, shown);

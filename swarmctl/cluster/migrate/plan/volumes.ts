@@ -84,7 +84,11 @@ export function planUnusedVolume(
     locate(scope.target, node.ID, volume.Name),
   ];
   refuseContainerWriters(scope, from);
-  const labels = { ...volume.Labels, [LABELS.origin]: originOf(scope, from) };
+  const labels = {
+    ...volume.Labels,
+    [LABELS.origin]: originOf(scope, from),
+    [LABELS.name]: to.name,
+  };
   plan.copies.push({
     from,
     to,
@@ -173,7 +177,9 @@ function planCopy(
     },
     isServed: sharers.some(({ workload }) => shouldServe(workload)),
     bind: use.bind,
-    writers: writers.map(({ workload }) => workload.service.ID),
+    writers: writers
+      .filter(({ workload }) => !isLeftOut(workload) || workload.replicas.length > 0)
+      .map(({ workload }) => workload.service.ID),
     hostnames: hostnamesOf(writers),
   };
   const user = target.services.find(({ Spec }) =>
@@ -202,7 +208,7 @@ function planCopy(
     !sharers.some(({ workload }) => isImported(scope, workload))
   )
     blockers.add(
-      `volume ${to.text} has been used here, and may lack data of the source. To keep it, add --use-existing ${to.name}. To copy it again: swarmctl volume rm ${to.text}`,
+      `volume ${to.text} has been used here, and may lack data of the source. To keep it, add --use-existing ${to.name}. ${user ? `${user.Spec.Name} mounts it` : `To copy it again: swarmctl volume rm ${to.text}`}`,
     );
   return { ...copy, to, action: 'keep', isServed: false };
 }
@@ -274,7 +280,7 @@ function refuseContainerWriters(
   for (const container of source.engines.get(nodeId)?.containers ?? []) {
     if (!serviceIdOf(container) && writesTo(container, name))
       blockers.add(
-        `the standalone container ${container.Names[0]?.slice(1)} writes to ${text}: stop it.`,
+        `the ${source.project ? '' : 'standalone '}container ${container.Names[0]?.slice(1)} writes to ${text}: stop it.`,
       );
   }
 }
