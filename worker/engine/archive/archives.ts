@@ -85,7 +85,7 @@ export class Archives {
       const owner = user
         ? resolveUser(user, [], await fsHelper.run('readAccounts', { root }, options))
         : undefined;
-      const args = { root, path: at.path, noOverwriteDirNonDir, owner };
+      const args = { root, path: at.path, noOverwriteDirNonDir, owner, isRunning: entry.active };
       const write = () => fsHelper.run('writeTree', args, { ...options, input: tar });
       await writeGate.run(entry.record.mounts, write, options.signal);
     });

@@ -24,6 +24,8 @@ import { removeTree } from './tree/remove-tree.ts';
 
 export interface WriteTreeOptions {
   readonly noOverwriteDirNonDir: boolean;
+  /** Otherwise the mounts are in this namespace, where the kernel refuses to unlink them. */
+  readonly isRunning?: boolean;
   /** Replaces the owner of every entry. */
   readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
 }
@@ -76,7 +78,7 @@ async function writeEntry(
     if (existing) checkOverwrite(entry, existing.isDirectory(), options);
     const merges = entry.type === 'directory' && existing?.isDirectory();
     if (existing && !merges) {
-      if (using(dir.hold(name), (file) => file.mountId() !== dir.mountId()))
+      if (options.isRunning && using(dir.hold(name), (file) => file.mountId() !== dir.mountId()))
         return writeMounted(dir, name, member);
       await removeTree(dir, name);
     }
