@@ -130,7 +130,8 @@ export class Shop {
       lab.exec(host, 'sh', '-c', DIGESTS, 'sh', ...all);
     const originals = await digests(
       this.#origin.server,
-      ...lines(await this.docker(...format)),
+      // The records of stopped containers are empty volumes, which would match an empty copy.
+      ...lines(await this.docker(...format)).filter((path) => !path.includes('swarmctl-import')),
       ...paths.map((path) => `${DIRECTORY}/${path}`),
     );
     for (const host of lab.hosts) {
