@@ -60,8 +60,8 @@ describe('files in and out of containers', { skip: skipReason }, () => {
     const Source = join(secret, 'mounted.txt');
     await writeFile(Source, 'the old content');
     const Mounts = [
-      { Type: 'bind', Source, Target: '/rw' },
-      { Type: 'bind', Source, Target: '/ro', ReadOnly: true },
+      { Type: 'bind' as const, Source, Target: '/rw' },
+      { Type: 'bind' as const, Source, Target: '/ro', ReadOnly: true },
     ];
     const { id } = await lab.engine.create(
       { Image: 'busybox', Cmd: ['sleep', '600'], HostConfig: { Mounts } },
