@@ -6,6 +6,7 @@ import type { Mount, ServiceSpec } from '../api/docker/service-spec.ts';
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../api/stacks/stack.ts';
 import { compact } from '../base/compact.ts';
 import { cleanPath } from '../data/names.ts';
+import { withMigratedIdentity } from './migrated-identity.ts';
 import {
   contains,
   copyMount,
@@ -19,7 +20,7 @@ import type { MigrationRecord } from './migration-record.ts';
 
 const mountsOf = (spec: ServiceSpec | undefined) => spec?.TaskTemplate.ContainerSpec?.Mounts ?? [];
 
-/** Changes only mounts, placement and replicas. An adaptation that `stored` has dropped stays dropped. */
+/** Changes only mounts, names, placement and replicas. An adaptation that `stored` has dropped stays dropped. */
 export function adaptRedeploy(
   record: MigrationRecord,
   sent: ServiceSpec,
@@ -37,7 +38,7 @@ export function adaptRedeploy(
     Placement: compact({ ...sent.TaskTemplate.Placement, Platforms: placed?.Platforms }),
   };
   const mounted = { ...sent, TaskTemplate: { ...sent.TaskTemplate, ContainerSpec, ...platforms } };
-  const spec = withMigratedPlacement(mounted, {
+  const spec = withMigratedPlacement(withMigratedIdentity(mounted, record), {
     ...record,
     services,
     pins: record.pins?.filter(isKept),

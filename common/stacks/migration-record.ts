@@ -44,6 +44,8 @@ export interface MigratedService {
   readonly name: string;
   /** Each constraint that named a source node, and its replacement. */
   readonly constraints: readonly (readonly [from: string, to: string])[];
+  /** Each host name or variable with a template of the node, and the value under which the data was written. */
+  readonly names?: readonly (readonly [from: string, to: string])[] | undefined;
   /** Added constraints, which keep the service with data that the scheduler does not follow. */
   readonly pins: readonly string[];
   /** The targets of its anonymous and image volumes. A mount of each lets the scheduler find the copy. */

@@ -46,6 +46,7 @@ const MIGRATION_FORMAT = new StoredFormat({
       object<MigratedService>({
         name: string,
         constraints: listOf(pair),
+        names: optional(listOf(pair)),
         pins: listOf(string),
         anonymous: listOf(string),
         isFinished: optional(boolean),

@@ -19,6 +19,7 @@ import { type Batch, batchesOf, planBatch } from './batch.ts';
 import { emptyDataPlan } from './data-plan.ts';
 import { dataMounts, isChosen, type Member, membersOf } from './data-uses.ts';
 import { withBindCopies } from './host-paths.ts';
+import { HOSTNAME_DATA } from './identity.ts';
 import { labelsToAdd, mapNodes } from './nodes.ts';
 import { isImported, planObjects, referencesOf } from './objects.ts';
 import { listed, remarks, type Scope, unique } from './scope.ts';
@@ -105,7 +106,13 @@ function checkDataChoices(scope: Scope, members: readonly Member[]): void {
   const mounts = members.flatMap(({ workload }) =>
     dataMounts(scope, workload).map((mount) => `${workload.name}:${pathOf(mount)}`),
   );
-  requireKnown('mount', choices.skipData, mounts);
+  const isName = (text: string) =>
+    members.some(({ workload }) => text === `${workload.name}:${HOSTNAME_DATA}`);
+  requireKnown(
+    'mount',
+    choices.skipData.filter((text) => !isName(text)),
+    mounts,
+  );
   const volumes = [...source.engines].flatMap(([id, engine]) =>
     engine.volumes.map(({ Name }) => `${nodeName(source, id)}/${Name}`),
   );

@@ -70,12 +70,14 @@ function serviceOf(
   plans: readonly ServicePlan[],
 ): MigratedService {
   const { name, spec, state } = workload;
+  const { pins = [], names } = plans.find((plan) => plan.workload === workload) ?? {};
   return {
     name,
     constraints: constraintsOf(spec)
       .map((one) => [one, mapConstraint(scope, one)] as const)
       .filter(([from, to]) => from !== to),
-    pins: plans.find((plan) => plan.workload === workload)?.pins ?? [],
+    pins,
+    names,
     anonymous: unique(uses.filter((use) => use.isAnonymous).map(({ mount }) => pathOf(mount))),
     ...(!scope.source.project && {
       isFinished: state === 'finished',

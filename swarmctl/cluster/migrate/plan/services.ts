@@ -13,13 +13,16 @@ import {
   MANY_WRITERS,
   WRITERS_LABEL,
 } from '../../../../common/data/volume-policy.ts';
+import { withNames } from '../../../../common/stacks/migrated-identity.ts';
 import {
   copyMount,
   DOCKER_SOCKETS,
   SWARMD_SOCKET,
 } from '../../../../common/stacks/migrated-mounts.ts';
+import type { MigratedService } from '../../../../common/stacks/migration-record.ts';
 import { hostnameOf, LABELS, nodeName, type SourceImage } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
+import { keptNames } from './identity.ts';
 import { confineTo, isSchedulable, mapConstraint, satisfies } from './nodes.ts';
 import { attachmentsOf } from './objects.ts';
 import { releaseDigest } from './releases.ts';
@@ -50,6 +53,7 @@ export interface ServicePlan {
   readonly homes: readonly string[];
   /** The constraints that the import adds. */
   readonly pins: readonly string[];
+  readonly names: MigratedService['names'];
 }
 
 export function socketMounts(spec: ServiceSpec): Mount[] {
@@ -90,6 +94,7 @@ export function planService(
     ...attachment,
     Target: source.networks.find(({ Id }) => Id === attachment.Target)?.Name ?? attachment.Target,
   }));
+  const names = keptNames(scope, workload, uses);
   const spec: ServiceSpec = {
     ...original,
     ...(!stack && {
@@ -103,7 +108,7 @@ export function planService(
     TaskTemplate: {
       ...original.TaskTemplate,
       Networks,
-      ContainerSpec: { ...container, Image: pullable ?? container.Image },
+      ContainerSpec: { ...withNames(container, names), Image: pullable ?? container.Image },
     },
   };
   const sockets = socketMounts(spec);
@@ -131,7 +136,7 @@ export function planService(
   const local = uses.filter(({ kind }) => kind !== 'remote');
   const places = staysOnEngine(scope) ? workload.replicas : local;
   const homes = unique(places.flatMap(({ nodeId }) => mapping.get(nodeId)?.ID ?? []));
-  const plan = { workload, spec: withMounts(spec, mounts), copiedImage, homes, pins: [] };
+  const plan = { workload, spec: withMounts(spec, mounts), copiedImage, homes, names, pins: [] };
   const { constraints, pins } = planConstraints(scope, plan, local);
   return { ...plan, pins, spec: withConstraints(plan.spec, [...constraints, ...pins]) };
 }

@@ -10,6 +10,7 @@ import {
 } from '../../../../common/api/stacks/stack.ts';
 import { compact } from '../../../../common/base/compact.ts';
 import { hasSchedule } from '../../../../common/formats/cron/labels.ts';
+import { withMigratedIdentity } from '../../../../common/stacks/migrated-identity.ts';
 import { withMigratedPlacement } from '../../../../common/stacks/migrated-placement.ts';
 import {
   literalLabels,
@@ -88,7 +89,10 @@ export function convertService(
     }),
     EndpointSpec: convertEndpoint(scope),
   };
-  const spec = withMigratedPlacement(written, stack.migration);
+  const spec = withMigratedPlacement(
+    withMigratedIdentity(written, stack.migration),
+    stack.migration,
+  );
   return compact({
     Key: key,
     Spec: keepEquivalents({ ...spec, ...convertUpdates(scope, spec) }, scope.deployed),

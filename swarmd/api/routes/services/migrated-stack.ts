@@ -33,9 +33,10 @@ export function adaptToMigration(
   if (record.pending) throw failedPrecondition(pendingRefusal(stack, record.pending));
   const json = adaptRedeploy(record, serviceSpecToApi(sent), stored && serviceSpecToApi(stored));
   const adapted = serviceSpecFromApi(new JsonReader({ ...json }));
+  const { mounts = [], hostname = '', env = [], labels = {} } = containerOf(adapted) ?? {};
   const spec = withContainer(
     { ...sent, mode: adapted.mode, task: { ...sent.task, placement: adapted.task?.placement } },
-    { mounts: containerOf(adapted)?.mounts ?? [] },
+    { mounts, hostname, env, labels },
   );
   return { spec, warnings: isDeepStrictEqual(spec, sent) ? [] : [WARNING] };
 }
