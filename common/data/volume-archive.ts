@@ -15,9 +15,9 @@ export function labelsHeader(labels: Readonly<Record<string, string>>): Buffer {
 }
 
 /** The row of `WRITER_NAMES_XATTR` for a slot that succeeds a container. Its first task adds its program. */
-export function inheritedName(service: string, slot: number, containerId: string): string {
+export function inheritedName(service: string, slot: number, hostname: string): string {
   const digest = createHash('sha256')
     .update(JSON.stringify([service, slot]))
     .digest('hex');
-  return `${digest.slice(0, 6)}000000${containerId.slice(0, 12)}`;
+  return `${digest.slice(0, 6)}000000${hostname}`;
 }

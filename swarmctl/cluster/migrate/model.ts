@@ -24,6 +24,8 @@ export const LABELS = {
   nodes: 'swarmctl.import.nodes',
   /** On a source service: its `StopRecord`. */
   stopped: 'swarmctl.import.stopped',
+  /** On a source service: what the way back added to it, as a `ReturnRecord`. */
+  returned: 'swarmctl.import.returned',
   /** On a source mount that gives a restarted service its anonymous volume back. */
   anonymous: 'swarmctl.import.anonymous',
   /** On a copy: the name that the import gave it. */
@@ -65,6 +67,7 @@ export interface Container {
   readonly ImageID: string;
   readonly State: string;
   readonly Labels: StringMap | null;
+  readonly NetworkSettings?: { readonly Networks: object | null };
   readonly Mounts:
     | readonly {
         readonly Type: string;
@@ -119,7 +122,12 @@ export interface Source extends SwarmObjects {
   /** By `placeKey`. A path that has not been read yet counts as a directory. */
   readonly paths?: ReadonlyMap<string, HostPath>;
   /** Set if this swarm stands for a Compose project. */
-  readonly project?: { readonly name: string; readonly directory: string | undefined };
+  readonly project?: {
+    readonly name: string;
+    readonly directory: string | undefined;
+    /** For the plans of both directions. */
+    readonly notes?: readonly string[];
+  };
 }
 
 export interface Target extends SwarmObjects {

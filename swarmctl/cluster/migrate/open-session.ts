@@ -16,7 +16,8 @@ import { COMPOSE_LABELS, nodeOf, withStackLabel } from './compose/as-swarm.ts';
 import { ComposeControl } from './compose/control.ts';
 import { ComposeDeployer } from './compose/deployer.ts';
 import { inactiveServices } from './compose/inactive.ts';
-import type { Source, Target } from './model.ts';
+import { neighbourNotes } from './compose/neighbours.ts';
+import type { Container, Source, Target } from './model.ts';
 import { selectServices } from './plan/plan.ts';
 import { unique } from './plan/scope.ts';
 import type { MigrateFlags, Session } from './session.ts';
@@ -91,12 +92,16 @@ async function openProject(context: Context, engine: Engine, flags: MigrateFlags
     { reached, unreachable: new Map() },
     described.flatMap(({ containers }) => containers),
   );
+  const notes = neighbourNotes(
+    name,
+    await engine.api.get<Container[]>('/containers/json', { all: 1 }),
+  );
   const contents = [...found.engines].map(
     ([id, { containers, volumes }]) =>
       [id, { containers, volumes: volumes.map((one) => withStackLabel(name, one)) }] as const,
   );
   return {
-    source: { ...found, engines: new Map(contents), project: { name, directory } },
+    source: { ...found, engines: new Map(contents), project: { name, directory, notes } },
     flags: { ...flags, stack: [name] },
     engines: reached,
     control,

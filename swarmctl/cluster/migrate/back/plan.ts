@@ -297,6 +297,7 @@ function noteLeftovers(
   leaving: readonly ServiceObject[],
   copies: readonly ReturnedCopy[],
 ): void {
+  for (const text of source.project?.notes ?? []) notes.add(text);
   const added = leaving
     .map(({ Spec }) => Spec.Name)
     .filter((name) => !source.services.some(({ Spec }) => Spec.Name === name));

@@ -28,7 +28,13 @@ import type { Workload } from '../plan/workloads.ts';
 import { type Deployer, type Session, say } from '../session.ts';
 import { NodeFiles } from '../source/files.ts';
 import { fileTargets } from './as-swarm.ts';
-import { keyOf, mountDifferences, SAME_PROJECT, settingDifferences } from './differences.ts';
+import {
+  keyOf,
+  missingNetworks,
+  mountDifferences,
+  SAME_PROJECT,
+  settingDifferences,
+} from './differences.ts';
 
 export class ComposeDeployer implements Deployer {
   readonly #loaded: LoadedProject;
@@ -69,6 +75,7 @@ export class ComposeDeployer implements Deployer {
       session.flags.exclude,
     ))
       batch.blockers.add(text);
+    for (const text of missingNetworks(this.#loaded, session.target)) batch.blockers.add(text);
     if (batch.blockers.size > 0) return;
     const { Spec } = await this.#convert(session, batch, nodes);
     const specs = unfoldSidecars(
@@ -129,7 +136,7 @@ export class ComposeDeployer implements Deployer {
   /** A checkout may have a developer's password, with which the copied database does not open. */
   async #checkFiles(session: Session, { blockers }: Batch, workload: Workload): Promise<void> {
     const { project } = this.#loaded;
-    const { nodeId = '', containerId } = workload.replicas[0] ?? {};
+    const { nodeId = '', taskId: containerId } = workload.replicas[0] ?? {};
     const container = session.source.engines
       .get(nodeId)
       ?.containers.find(({ Id }) => Id === containerId);

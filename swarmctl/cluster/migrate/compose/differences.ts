@@ -5,8 +5,8 @@ import { shellWord, splitOnce } from '../../../../common/base/text.ts';
 import { cleanPath } from '../../../../common/data/names.ts';
 import type { LoadedProject } from '../../../compose/project.ts';
 import { imageName } from '../../../service/pin-image.ts';
-import { serviceName } from '../../../stack/convert/scope.ts';
-import type { Source } from '../model.ts';
+import { dnsName, serviceName } from '../../../stack/convert/scope.ts';
+import type { Source, Target } from '../model.ts';
 import type { Batch } from '../plan/batch.ts';
 import { listed, unique } from '../plan/scope.ts';
 import { mountsOf, pathOf, type Workload } from '../plan/workloads.ts';
@@ -54,6 +54,23 @@ export function settingDifferences(
       : [];
   });
   return [...absent, ...changed];
+}
+
+export function missingNetworks({ project }: LoadedProject, { networks }: Target): string[] {
+  const used = Object.values(project.services).flatMap((service) =>
+    Object.keys(service.networks ?? {}),
+  );
+  return Object.entries(project.networks ?? {})
+    .filter(
+      ([key, { external, name }]) =>
+        external &&
+        used.includes(key) &&
+        !networks.some(({ Name }) => [name, dnsName(name)].includes(Name)),
+    )
+    .map(
+      ([, { name }]) =>
+        `the external network ${name} does not exist here. Migrate the project that declares it first, or run: swarmctl network create -d overlay --attachable ${dnsName(name)}`,
+    );
 }
 
 /** The data that the converted services would not mount where their containers have it. */

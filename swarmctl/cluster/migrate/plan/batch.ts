@@ -188,6 +188,7 @@ function checkNeighbours(
   unselected: readonly Member[],
 ): void {
   const uses = pending.flatMap((member) => member.uses);
+  for (const text of source.project?.notes ?? []) notes.add(text);
   for (const other of unselected.filter(({ workload }) => workload.state === 'live')) {
     const { name } = other.workload;
     for (const use of other.uses) {

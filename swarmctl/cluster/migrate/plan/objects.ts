@@ -28,7 +28,7 @@ export interface ObjectPlan {
 }
 
 const VNI_OPTION = 'com.docker.network.driver.overlay.vxlanid_list';
-const PREDEFINED = ['host', 'bridge', 'none'];
+export const PREDEFINED = ['host', 'bridge', 'none'];
 
 export function attachmentsOf(spec: ServiceSpec): readonly NetworkAttachmentConfig[] {
   return spec.TaskTemplate.Networks ?? spec.Networks ?? [];

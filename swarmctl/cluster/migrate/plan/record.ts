@@ -8,6 +8,7 @@ import type {
   MigratedService,
   MigrationRecord,
 } from '../../../../common/stacks/migration-record.ts';
+import { hostnameOf } from '../model.ts';
 import type { Member } from './data-uses.ts';
 import { mapConstraint } from './nodes.ts';
 import { releaseDigest } from './releases.ts';
@@ -33,7 +34,7 @@ export function planRecords(
     records.set(stack, {
       origin: source.cluster.ID,
       directory: source.project?.directory,
-      pins: staysOnEngine(scope) ? (plans[0]?.pins ?? earlier?.pins) : undefined,
+      pins: staysOnEngine(scope) ? (earlier?.pins ?? enginePins(scope)) : undefined,
       binds: [
         ...(earlier?.binds ?? []).filter(({ service }) => isOther(service)),
         ...own.flatMap(bindsOf),
@@ -45,6 +46,15 @@ export function planRecords(
     });
   }
   return records;
+}
+
+function enginePins({ mapping, notes }: Scope): string[] {
+  return [...mapping.values()].map((node) => {
+    notes.add(
+      `the services stay on ${hostnameOf(node)}, so that a proxy finds them through that node's socket. A constraint of your own frees one.`,
+    );
+    return `node.id==${node.ID}`;
+  });
 }
 
 function bindsOf({ workload, uses }: Member): MigratedBind[] {

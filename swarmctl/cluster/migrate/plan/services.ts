@@ -201,11 +201,10 @@ function planConstraints(
   const followsNode = (use: DataUse) => count !== undefined && use.mount.Source?.includes('.Node.');
   const isTied = (use: DataUse) =>
     use.kind === 'host' || (use.bind && count === undefined) || isShared(use) || followsNode(use);
-  const ofData = uses.some(isTied) ? confineTo(allowed, homes) : [];
-  const pins = staysOnEngine(scope) ? homes.map((id) => `node.id==${id}`) : ofData;
+  const pins = uses.some(isTied) ? confineTo(allowed, homes) : [];
   if (pins.length > 0)
     notes.add(
-      `${name} is constrained to ${listed(homes.map((id) => nodeName(target, id)))}, where ${uses.some(isTied) ? 'its data' : "the project's engine socket"} is: ${listed(pins)}`,
+      `${name} is constrained to ${listed(homes.map((id) => nodeName(target, id)))}, where its data is: ${listed(pins)}`,
     );
   const shared =
     homes.length === 1 && uses.find((use) => use.kind === 'local' && !use.bind && isShared(use));

@@ -2,16 +2,22 @@
 
 import type { ServiceObject, ServiceSpec } from '../../../../common/api/docker/objects.ts';
 import { shellWord } from '../../../../common/base/text.ts';
+import { DOCKER_SOCKETS } from '../../../../common/stacks/migrated-mounts.ts';
 import { LABELS, nodeName, type Source, type Volume } from '../model.ts';
 import type { DataUse } from './data-uses.ts';
+import { isWriting } from './data-uses.ts';
 import { confineTo, satisfies } from './nodes.ts';
+import { attachmentsOf } from './objects.ts';
 import { listed, type Scope, shortDigest, unique } from './scope.ts';
 import {
   constraintsOf,
+  mountsOf,
+  type ReturnRecord,
   STOP_CONSTRAINT,
   type StopRecord,
   type Workload,
   withConstraints,
+  withHostname,
   withMounts,
 } from './workloads.ts';
 
@@ -54,6 +60,15 @@ export function wayBack(
     Target,
     VolumeOptions,
   }));
+  const hostname =
+    count === 1 && local.some(isWriting) && mayKeepHostname(source, spec)
+      ? replicas[0]?.hostname
+      : undefined;
+  const added: ReturnRecord = { pins, hostname };
+  const labelled = {
+    ...(hostname ? withHostname(spec, hostname) : spec),
+    Labels: { ...spec.Labels, [LABELS.returned]: JSON.stringify(added) },
+  };
   const words = [
     ...(count === undefined ? ['--constraint-rm', STOP_CONSTRAINT] : ['--replicas', `${count}`]),
     ...pins.flatMap((pin) => ['--constraint-add', pin]),
@@ -61,6 +76,7 @@ export function wayBack(
       '--mount-add',
       `src=${Source},dst=${Target},volume-label=${LABELS.anonymous}=true`,
     ]),
+    ...(hostname ? ['--hostname', hostname] : []),
     ...['--label-rm', LABELS.stopped, name],
   ];
   const unsure = local.filter((use) =>
@@ -70,12 +86,21 @@ export function wayBack(
   );
   const copies = listed(unsure.map((use) => `${nodeName(source, use.nodeId)}/${use.name}`));
   return {
-    spec: withMounts(withConstraints(spec, [...constraintsOf(spec), ...pins]), mounts),
+    spec: withMounts(withConstraints(labelled, [...constraintsOf(spec), ...pins]), mounts),
     command: `docker service update ${words.map(shellWord).join(' ')}`,
     ...(copies && {
       caveat: `Docker may start the replicas of ${name} with empty volumes. Copy their data into those from ${copies}.`,
     }),
   };
+}
+
+/** A client of the engine looks up its own container by its host name. */
+function mayKeepHostname({ networks }: Source, spec: ServiceSpec): boolean {
+  const isOnHost = attachmentsOf(spec).some(
+    ({ Target }) => networks.find(({ Id }) => Id === Target)?.Name === 'host',
+  );
+  const usesEngine = mountsOf(spec).some(({ Source = '' }) => DOCKER_SOCKETS.includes(Source));
+  return !spec.TaskTemplate.ContainerSpec?.Hostname && !isOnHost && !usesEngine;
 }
 
 /** Stays the same for as long as the service has not run. */

@@ -68,12 +68,14 @@ function suggestion(
   const restricted = routesWith('private').filter((route) => !open.includes(route));
   const unknown = routesWith('unknown').filter((route) => !restricted.includes(route));
   const others = unique(routers.flatMap((router) => router.others));
+  const hasTls = Object.keys(spec.Labels ?? {}).some((key) => /^traefik\..*\.tls(\.|$)/i.test(key));
   const caveats = [
     others.length > 0 && `first add options for ${listed(others)}, which may restrict access`,
     restricted.length > 0 &&
       `Traefik's ${pointsWith('private')} entry point is not public on port 80 or 443, so replace CIDR with its clients`,
     unknown.length > 0 &&
       `routes are public: if Traefik's ${pointsWith('unknown')} entry point is restricted, add allow=CIDR`,
+    !hasTls && 'a route redirects to HTTPS unless it has tls=off',
   ].filter(Boolean);
   // The placeholder is invalid, so an unedited paste publishes nothing.
   const routes = unique([...open, ...unknown, ...restricted.map((route) => `${route},allow=CIDR`)]);

@@ -138,8 +138,8 @@ function targetSlot(use: DataUse): number {
 function hostnamesOf(writers: readonly DataUse[]): string[] {
   const rows = writers.flatMap((use) => {
     const { name, replicas } = use.workload;
-    const id = replicas.find(({ slot }) => slot > 0 && slot === use.slot)?.containerId;
-    return id ? inheritedName(name, targetSlot(use), id) : [];
+    const hostname = replicas.find(({ slot }) => slot > 0 && slot === use.slot)?.hostname;
+    return hostname ? inheritedName(name, targetSlot(use), hostname) : [];
   });
   return unique(rows).slice(0, VOLUME_RECORD_LIMITS.writerNames.max);
 }

@@ -7,6 +7,7 @@ import type {
   TaskObject,
 } from '../../../../common/api/docker/objects.ts';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
+import { compact } from '../../../../common/base/compact.ts';
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { cleanPath, SCRATCH_PATH } from '../../../../common/data/names.ts';
 import { CliError } from '../../../base/cli-error.ts';
@@ -14,6 +15,7 @@ import { LABELS, type Source, type StringMap } from '../model.ts';
 
 /** No node has this ID, so it stops a global service. */
 export const STOP_CONSTRAINT = 'node.id==stopped-by-swarmctl-import';
+const SHORT_ID_LENGTH = 12;
 const ENDED = ['complete', 'shutdown', 'failed', 'rejected', 'orphaned', 'remove'];
 
 /** The last task of a slot that had a container. */
@@ -22,7 +24,8 @@ export interface Replica {
   readonly slot: number;
   readonly nodeId: string;
   readonly taskId: string;
-  readonly containerId?: string | undefined;
+  /** Its default host name. */
+  readonly hostname?: string | undefined;
   readonly imageId?: string | undefined;
   /** The names of its anonymous volumes, by path. */
   readonly anonymous: StringMap;
@@ -34,6 +37,12 @@ export interface StopRecord {
   readonly target?: string | undefined;
   readonly count?: number | undefined;
   readonly replicas: readonly Replica[];
+}
+
+/** The next import leaves these out, since the user's file lacks them. */
+export interface ReturnRecord {
+  readonly pins?: readonly string[];
+  readonly hostname?: string | undefined;
 }
 
 export interface Workload {
@@ -82,6 +91,16 @@ export function withConstraints(spec: ServiceSpec, Constraints: readonly string[
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } };
 }
 
+export function withHostname(spec: ServiceSpec, Hostname: string | undefined): ServiceSpec {
+  const container = spec.TaskTemplate.ContainerSpec;
+  return container
+    ? {
+        ...spec,
+        TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: compact({ ...container, Hostname }) },
+      }
+    : spec;
+}
+
 /** Each of `mounts` replaces the one at its path, or is added. */
 export function withMounts(spec: ServiceSpec, mounts: readonly Mount[]): ServiceSpec {
   const container = spec.TaskTemplate.ContainerSpec;
@@ -95,11 +114,18 @@ export function workloadOf(
   source: Pick<Source, 'tasks' | 'engines'>,
   service: ServiceObject,
 ): Workload {
-  const { [LABELS.stopped]: record, ...Labels } = service.Spec.Labels ?? {};
+  const {
+    [LABELS.stopped]: record,
+    [LABELS.returned]: returned = '{}',
+    ...Labels
+  } = service.Spec.Labels ?? {};
+  const { pins = [], hostname }: ReturnRecord = JSON.parse(returned);
+  const keepsName =
+    hostname !== undefined && service.Spec.TaskTemplate.ContainerSpec?.Hostname === hostname;
   const constraints = constraintsOf(service.Spec);
   const spec = withConstraints(
-    { ...service.Spec, Labels },
-    constraints.filter((one) => one !== STOP_CONSTRAINT),
+    { ...(keepsName ? withHostname(service.Spec, undefined) : service.Spec), Labels },
+    constraints.filter((one) => one !== STOP_CONSTRAINT && !pins.includes(one)),
   );
   const base = { service, name: service.Spec.Name, stack: Labels[STACK_LABEL], spec };
   const isOff = spec.Mode?.Replicated?.Replicas === 0 || constraints.includes(STOP_CONSTRAINT);
@@ -109,7 +135,10 @@ export function workloadOf(
     return { ...base, spec: { ...spec, ...mode }, replicas, movedTo, state: 'stopped' };
   }
   const tasks = source.tasks.filter(({ ServiceID }) => ServiceID === service.ID);
-  const replicas = lastTasks(tasks).map((task) => replicaOf(source, spec, task));
+  const replicas = lastTasks(tasks).map((task) => ({
+    ...replicaOf(source, spec, task),
+    ...(keepsName && { hostname }),
+  }));
   if (isOff) return { ...base, replicas, state: 'idle' };
   return { ...base, replicas, state: hasFinished(spec, tasks) ? 'finished' : 'live' };
 }
@@ -167,7 +196,7 @@ function replicaOf(
     slot,
     nodeId,
     taskId,
-    containerId: container?.Id,
+    hostname: container?.Id.slice(0, SHORT_ID_LENGTH),
     imageId: container?.ImageID,
     anonymous: Object.fromEntries(anonymous),
   };

@@ -83,5 +83,5 @@ test('an inherited host name is filed under the slot that the agent looks for', 
     { serviceAnnotations: { name: 'mq' }, slot: 2 } as never,
     { config: {} } as never,
   );
-  assert.match(inheritedName('mq', 2, 'a'.repeat(64)), new RegExp(`^${slot}\\w{6}a{12}$`));
+  assert.match(inheritedName('mq', 2, 'a'.repeat(12)), new RegExp(`^${slot}\\w{6}a{12}$`));
 });

@@ -52,3 +52,26 @@ test("a Compose project behind a proxy keeps Compose's labels", () => {
     'com.docker.compose.service': 'web',
   });
 });
+
+test('a writer keeps its host name on the way back, and moves in again as its file has it', () => {
+  const db = service('mq_broker', [mount('data')]);
+  const running = (Id: string, one: typeof db) => {
+    const own = task('mq_broker', 'old-2');
+    const Status = { ...own.Status, ContainerStatus: { ContainerID: Id, PID: 1, ExitCode: 0 } };
+    const container = { Id, Names: [], ImageID: '', State: 'running', Labels: null, Mounts: [] };
+    return plan({
+      services: [one],
+      tasks: [{ ...own, Status }],
+      engines: engines([volume('data')], [container]),
+    });
+  };
+  const first = running('a'.repeat(64), db);
+  const returned = first.batch?.writers[0]?.wayBack.spec;
+  assert.equal(returned?.TaskTemplate.ContainerSpec?.Hostname, 'a'.repeat(12));
+  const { spec, batch } = running('b'.repeat(64), service('mq_broker', [], returned));
+  assert.deepEqual(batch?.copies[0]?.hostnames, first.batch?.copies[0]?.hostnames);
+  assert.deepEqual(
+    [spec?.Labels, spec?.TaskTemplate.ContainerSpec, spec?.TaskTemplate.Placement?.Constraints],
+    [db.Spec.Labels, db.Spec.TaskTemplate.ContainerSpec, []],
+  );
+});

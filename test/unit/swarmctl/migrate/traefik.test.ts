@@ -98,3 +98,11 @@ test('a route is public without a remark only if its entry point is', () => {
   ] as const)
     assert.equal(exposure(names, ...containers), expected, JSON.stringify([names, containers]));
 });
+
+test('a router without TLS is told of the redirect', () => {
+  assert.match(modern('Host(`a.test`)'), /tls=off/);
+  assert.doesNotMatch(
+    modern('Host(`a.test`)', { 'traefik.http.routers.r.tls': 'true' }),
+    /tls=off/,
+  );
+});
