@@ -7,6 +7,7 @@ import { groupBy } from '../../../../common/base/group-by.ts';
 import { shellWord } from '../../../../common/base/text.ts';
 import { isBindName, slotVolumeName } from '../../../../common/data/names.ts';
 import { imageOf } from '../../../../common/docker/images/pin.ts';
+import { hasProjectFiles } from '../../../../common/stacks/migrated-mounts.ts';
 import { containerSpecsOf } from '../../../../common/workloads/options/sidecars.ts';
 import { isWithin } from '../../../base/platform/paths.ts';
 import { type Choices, LABELS, type Source, type Target } from '../model.ts';
@@ -33,6 +34,8 @@ export interface ReturnedCopy {
   readonly isWritable: boolean;
   /** Otherwise the source has the same data, or newer. */
   readonly hasWrites: boolean;
+  /** Of a small host path, at the cutover. */
+  readonly digest: string | undefined;
   /** The services only read it, but a user may have changed it. */
   readonly mayDiffer: boolean;
 }
@@ -189,10 +192,13 @@ function planReturn(
   if (Status?.State === 'moving')
     blockers.add(`volume ${to.text} is moving: wait for that to end.`);
   const readOnly = Labels?.[LABELS.readOnly];
+  // A deploy has put the project's files in its place.
+  const isSuperseded = ({ workload, mount }: DataUse) =>
+    hasProjectFiles(specAtTarget(scope, workload), pathOf(mount));
   // A partial copy must never replace its source.
   const isWritable =
     readOnly !== 'partial' &&
-    ((!readOnly && uses.some(isWriting)) ||
+    ((!readOnly && uses.some((use) => isWriting(use) && !isSuperseded(use))) ||
       (!readOnly && uses.length === 0 && isUsed(volume)) ||
       mountsIn(leaving).some(({ Source, ReadOnly }) => Source === Name && !ReadOnly));
   const other = target.services.find(
@@ -215,7 +221,7 @@ function planReturn(
       );
     else if (!isDescendant && !choices.useExisting.includes(Name))
       blockers.add(
-        `${from.text} may have writes that volume ${to.text} lacks. To move them aside for the data here, add --use-existing ${Name}. ${discard}`,
+        `${from.text} at the source may have writes that volume ${to.text} here lacks. To move them aside for the data here, add --use-existing ${Name}. ${discard}`,
       );
   }
   return {
@@ -223,6 +229,7 @@ function planReturn(
     to,
     isWritable,
     hasWrites,
+    digest: Labels?.[LABELS.files],
     mayDiffer: !isWritable && (isUsed(volume) || hasStarted || uses.length === 0),
   };
 }

@@ -10,7 +10,7 @@ import { poll } from '../../../client/poll.ts';
 import { confirm } from '../../../options/prompt.ts';
 import { findStack, stackFilter, stackPath } from '../../../stack/api.ts';
 import { removeMigration } from '../../../stack/migration-store.ts';
-import { removeHelpers } from '../apply/cleanup.ts';
+import { removeHelperImages, removeHelpers } from '../apply/cleanup.ts';
 import { actOnServices } from '../apply/lifecycle.ts';
 import { markPending, restoreRecords } from '../apply/records.ts';
 import { volumeAt } from '../apply/volumes.ts';
@@ -21,7 +21,8 @@ import { listed, unique } from '../plan/scope.ts';
 import { isUsed } from '../plan/volumes.ts';
 import type { Workload } from '../plan/workloads.ts';
 import type { Session } from '../session.ts';
-import { commandFor, say } from '../session.ts';
+import { commandFor, engineOf, say } from '../session.ts';
+import { NodeFiles } from '../source/files.ts';
 import { activeWriters, restartWriters, waitUntilRunning } from '../source/writers.ts';
 import { type BackPlan, backLines, planBack, type ReturnedCopy } from './plan.ts';
 import { SourceData } from './source-data.ts';
@@ -29,6 +30,7 @@ import { SourceData } from './source-data.ts';
 export async function goBack(session: Session): Promise<void> {
   const { context, flags, source, target } = session;
   const plan = planBack(source, target, flags);
+  await noteEdits(session, plan).finally(() => removeHelperImages(session));
   say(
     session,
     `Return from ${context.api.host} to ${session.manager.host}`,
@@ -53,6 +55,16 @@ export async function goBack(session: Session): Promise<void> {
     await removeHelpers(session);
   }
   say(session, '', `${plan.title}: back at the source`);
+}
+
+async function noteEdits(session: Session, { copies, notes }: BackPlan): Promise<void> {
+  for (const { from, digest } of copies.filter((one) => one.hasWrites && one.digest)) {
+    const now = await new NodeFiles(engineOf(session, from.nodeId).api).describe(from.name, []);
+    if (now.digest !== digest)
+      notes.add(
+        `${from.text} has changed at the source since the cutover. Any edits there are moved aside with it.`,
+      );
+  }
 }
 
 /** The copies whose files the source will have. */

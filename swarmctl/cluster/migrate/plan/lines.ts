@@ -87,7 +87,7 @@ function batchLines(batch: Batch, starts: boolean): string[] {
     ...notes,
     ...(batch.copies.some(({ bind }) => bind)
       ? [
-          'Note: programs on the host will not see the copied paths, and a deploy updates only relative ones with :ro. To keep a host path instead: --use-existing PATH',
+          'Note: programs on the host will not see the copied paths, and a deploy updates only small ones in the project that have :ro. To keep a host path instead: --use-existing PATH',
         ]
       : []),
     ...live.flatMap(({ wayBack: { caveat } }) => (caveat ? `Note: if you go back: ${caveat}` : [])),

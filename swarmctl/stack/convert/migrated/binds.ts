@@ -17,18 +17,23 @@ import type * as Compose from '../../../compose/project.ts';
 import { mountTargets } from '../mounts/bind-layout.ts';
 import type { ServiceScope, StackScope } from '../scope.ts';
 import type { MigratedMount } from '../types.ts';
-import { type CopyUse, yieldsToProject } from './local-edits.ts';
+import { type CopyUse, overridesCopy, yieldsToProject } from './local-edits.ts';
 import { allScopes, bindsOf, mapServices } from './project.ts';
 import { sourcePaths } from './source-paths.ts';
 
 interface Match extends CopyUse {
   readonly to: MigratedBind['to'] | undefined;
+  /** It has a copy, but gets the project's files. */
+  readonly isFromProject?: boolean;
 }
 
 export function withMigratedBinds(stack: StackScope): StackScope {
   const { loaded, migration: record } = stack;
   if (!record) return stack;
-  const matches = matchBinds(loaded, record, allScopes(stack));
+  const fromProject = (match: Match): Match => ({ ...match, to: undefined, isFromProject: true });
+  const matches = matchBinds(loaded, record, allScopes(stack)).map((match) =>
+    match.to && isCopy(match.to) && overridesCopy(record, match) ? fromProject(match) : match,
+  );
   const volumeOf = ({ to }: Pick<Match, 'to'>) => (to && isCopy(to) ? to.volume : '');
   const edited = new Set<string>();
   for (const [volume, uses] of groupBy(matches, volumeOf))
@@ -37,9 +42,7 @@ export function withMigratedBinds(stack: StackScope): StackScope {
     ...record,
     binds: record.binds.filter((bind) => !edited.has(volumeOf(bind))),
   };
-  const kept = matches.map((match) =>
-    edited.has(volumeOf(match)) ? { ...match, to: undefined } : match,
-  );
+  const kept = matches.map((match) => (edited.has(volumeOf(match)) ? fromProject(match) : match));
   return mapServices(stack, (scope) =>
     replaceBinds(
       scope,
@@ -91,8 +94,8 @@ function replaceBinds(
   const { volumes } = scope.service;
   if (!volumes) return scope.service;
   const declared = volumes.map((mount): MigratedMount => {
-    const { to, path = '' } = matches.find((match) => match.mount === mount) ?? {};
-    if (!to) return mount;
+    const { to, path = '', isFromProject } = matches.find((match) => match.mount === mount) ?? {};
+    if (!to) return isFromProject ? { ...mount, relative: true } : mount;
     return {
       ...mount,
       relative: false,
@@ -101,7 +104,7 @@ function replaceBinds(
   });
   const targets = mountTargets(scope, volumes);
   const nested = matches
-    .filter(({ to, mount }) => (to ? isCopy(to) : mount.relative))
+    .filter(({ to, mount, isFromProject }) => (to ? isCopy(to) : mount.relative || isFromProject))
     .flatMap(({ path, mount }) =>
       nestedBinds(
         record,

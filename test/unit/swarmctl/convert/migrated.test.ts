@@ -94,10 +94,7 @@ test('an edited file reaches the tasks only through a read-only bind', () => {
   assert.deepEqual(mounts(run('ro', 'old')), ['app_conf a.conf /conf ro']);
   assert.deepEqual(run('rw', 'old').warnings, []);
   assert.deepEqual(mounts(run('rw', 'new')), ['app_conf a.conf /conf']);
-  assert.match(
-    `${run('rw', 'new').warnings}`,
-    /add :ro .* "swarmctl stack cp -p app \.\/a.conf web:\/conf"/,
-  );
+  assert.match(`${run('rw', 'new').warnings}`, /add :ro if it is configuration$/);
   const edited = run('ro', 'new');
   assert.deepEqual([mounts(edited), edited.container.Configs?.[0]?.File?.Name], [[], '/conf']);
   const deployed = new Map([['app_web', edited.web]]);
@@ -174,4 +171,40 @@ test('stale local files do not replace data that another stack writes', () => {
   const migration = recordOf(copied(DATA.source, '/data', { volume: 'other_data', digest: 'old' }));
   const result = convertWeb('volumes: ["./data:/data:ro"]', { migration, tree: { 'data/a': 'a' } });
   assert.deepEqual(mounts(result), ['other_data /data ro']);
+});
+
+test('the advice for a directory of data and configuration delivers one file, and keeps the data', () => {
+  const setup = {
+    migration: recordOf(copied(DATA.source, '/data', { digest: 'old' })),
+    tree: { 'data/app.ini': 'new', 'data/app.db': 'stale' },
+  };
+  const [, advised = ''] =
+    /its own mount, (".*")/.exec(`${convertWeb('volumes: ["./data:/data"]', setup).warnings}`) ??
+    [];
+  const result = convertWeb(
+    `volumes: ["./data:/data", ${advised.replaceAll('FILE', 'app.ini')}]`,
+    setup,
+  );
+  assert.deepEqual(
+    [mounts(result), result.container.Configs?.map(({ File }) => File?.Name)],
+    [['app_copy /data'], ['/data/app.ini']],
+  );
+});
+
+test('an edit of read-only files is deployed or warned of, whatever their path and size', () => {
+  const run = (written: string, source: string, tree: Record<string, string>) =>
+    convertWeb(`volumes: ["${written}:/www:ro"]`, {
+      env,
+      tree,
+      migration: recordOf(copied(source, '/www', { isWritten: false, digest: 'old' })),
+    });
+  assert.equal(
+    run('$PWD/www', '/srv/wiki/www', { 'www/a': 'new' }).container.Configs?.[0]?.File?.Name,
+    '/www/a',
+  );
+  for (const { warnings } of [
+    run('/mnt/www', '/mnt/www', { '/mnt/www/a': 'new' }),
+    run('./www', '/srv/wiki/www', { 'www/a': 'x'.repeat(3e6) }),
+  ])
+    assert.match(`${warnings}`, /do not reach the tasks.*volume import --force --stop app_www/);
 });

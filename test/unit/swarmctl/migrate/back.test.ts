@@ -143,3 +143,11 @@ test("a removed stack's other volumes need a decision", () => {
   assert.match(back(STOPPED, { volumes }), /BLOCKED: .*--skip-data data17/);
   assert.doesNotMatch(back(STOPPED, { volumes }, { skipData: ['data17'] }), /BLOCKED/);
 });
+
+test("a copy that the project's files have replaced does not go back over them", () => {
+  const Configs = [{ File: { Name: '/data/app.ini', UID: '0', GID: '0', Mode: 0o444 } }];
+  const services = [service('shop_db', [], {}, { ContainerSpec: { Image: 'app', Configs } })];
+  const text = back(STOPPED, { ...SERVING, services });
+  assert.doesNotMatch(text, /copy volume|BLOCKED/);
+  assert.match(text, /if the source has its files/);
+});
