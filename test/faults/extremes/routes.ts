@@ -288,6 +288,7 @@ function stackRoute(fixtures: Fixtures): Route {
   const RegistryAuth = Buffer.from(JSON.stringify(REGISTRY_AUTH)).toString('base64url');
   const bodies = [
     { Only: [SUBJECT], Keep: [SUBJECT], ExternalVolumes: [SUBJECT], BaseRevision: 0, Timeout: 60 },
+    { DryRun: true, Schedule: { Homes: { [SUBJECT]: [] }, NodeLabels: {} } },
     service({
       DependsOn,
       RegistryAuth,
