@@ -10,7 +10,6 @@ import { buffer, json } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { credentials, Server, ServerCredentials } from '@grpc/grpc-js';
-import { systemClock } from '../../../../common/async/clock.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { API_SOCKET_LIMITS } from '../../../../common/limits/api-socket.ts';
 import { setCaller } from '../../../../manager/access/ca/guard/caller.ts';
@@ -27,6 +26,7 @@ import { dialApiTunnel } from '../../../../swarmd/membership/tunnels.ts';
 import { onEnd } from '../../../support/cleanup.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { freeAddr } from '../../../support/loopback.ts';
+import { VirtualClock } from '../../../support/virtual-clock.ts';
 import { socketTask } from './socket-task.ts';
 
 const LARGE = randomBytes(1024 * 1024);
@@ -86,7 +86,8 @@ async function startSocket(t: TestContext, ...managers: { addr: string }[]) {
   const dir = await mkdtemp(join(tmpdir(), 'api-socket-'));
   const socketPath = join(dir, 'docker.sock');
   const forwarder = new Forwarder({
-    clock: systemClock,
+    // It stands still, so a stalled test process cannot time a dial out.
+    clock: new VirtualClock(),
     dialer: () => ({
       managers: managers.map(({ addr }) => addr),
       dialApiTunnel: (addr, taskId, signal) =>
@@ -125,6 +126,9 @@ test('an upgraded connection delivers output after its input has ended', async (
   const { socketPath } = await startSocket(t, await startManager(t, socketTask('admin')));
   const headers = { connection: 'Upgrade', upgrade: 'tcp' };
   const upgrading = request({ socketPath, path: '/echo', method: 'POST', headers }).end();
+  upgrading.once('response', ({ statusCode }) =>
+    upgrading.emit('error', new Error(`status ${statusCode}`)),
+  );
   const [, stream] = await once(upgrading, 'upgrade');
   assert.ok((await buffer(stream.end(LARGE))).equals(LARGE), 'the echo is complete');
 });
