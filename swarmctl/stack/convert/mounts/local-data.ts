@@ -1,9 +1,9 @@
 /** Relative bind mounts that hold data rather than project files, and the commands that bring that data in. */
 
-import { basename, dirname, posix, resolve, sep } from 'node:path';
+import { basename, dirname, posix, resolve } from 'node:path';
 import { invalid } from '../../../../common/base/errors.ts';
 import { shellWord } from '../../../../common/base/text.ts';
-import { isWithin, relativePosix } from '../../../base/platform/paths.ts';
+import { isWithin, relativePosix, toPosix } from '../../../base/platform/paths.ts';
 import { type LocalFile, objectName, shownPath, UncopyableError } from '../local-files.ts';
 import type { StackScope } from '../scope.ts';
 import type { BindScope } from './bind-layout.ts';
@@ -74,7 +74,7 @@ function importAdvice({ stack, bind }: BindScope, root: string): string {
     : `${volume}:${target}${bind.read_only ? ':ro' : ''}`;
   const operands = isFile ? ['-h', '-C', dirname(root), `./${basename(root)}`] : ['-C', root, '.'];
   // GNU tar expands backslash escapes in names.
-  if (sep === '/' && root.includes('\\')) operands.unshift('--no-unquote');
+  if (toPosix(root).includes('\\')) operands.unshift('--no-unquote');
   return [
     'Build code into the image, and move data into a volume.',
     '  If Compose runs this project (on this machine: --from unix:///var/run/docker.sock):',
