@@ -31,7 +31,8 @@ import { VolumeStandbys } from './data/standby/standbys.ts';
 import { Staging } from './data/transfer/staging.ts';
 import { runOperation } from './data/transfer/transfer-process.ts';
 import { VolumeTransfers } from './data/transfer/transfers.ts';
-import { DiskReserve } from './disk-reserve.ts';
+import { Reclaimer } from './disk/reclaimer.ts';
+import { DiskReserve } from './disk/reserve.ts';
 import { EventBus } from './events.ts';
 import { Execs } from './exec/execs.ts';
 import { FsHelper } from './files/helper/fs-helper.ts';
@@ -96,6 +97,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
   const events = new EventBus(components);
   const table = new ContainerTable({ ...components, database });
   const reserve = new DiskReserve(components, { dir: stateDir });
+  const reclaimer = new Reclaimer(components, { dir: stateDir });
   const ociRuntimes = init.ociRuntimes ?? new OciRuntimes();
   const fsHelper = new FsHelper(components);
   const spoolsDir = join(stateDir, 'log-spools');
@@ -104,6 +106,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     dir: join(stateDir, 'task-logs'),
     retention: init.logRetention,
   });
+  reclaimer.register('kept-logs', () => keptLogs.yieldSpace());
   const taskLogs = new TaskLogs({ ...components, table, logs, keptLogs });
   const apiSockets = new ApiSockets(components, { dir: join(runDir, 'api-sockets') });
   const writeGate: WriteGate = new WriteGate({
@@ -123,6 +126,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     events,
     table,
     reserve,
+    reclaimer,
     fsHelper,
     writeGate,
   };

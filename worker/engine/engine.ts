@@ -31,6 +31,7 @@ import type { Restic } from './data/restic/restic.ts';
 import type { VolumeSnapshots } from './data/snapshot/snapshots.ts';
 import type { VolumeStandbys } from './data/standby/standbys.ts';
 import type { VolumeTransfers } from './data/transfer/transfers.ts';
+import type { Reclaimer } from './disk/reclaimer.ts';
 import { attach } from './exec/attach.ts';
 import { runHooks } from './exec/lifecycle-hooks.ts';
 import type { PathStat } from './files/read-archive.ts';
@@ -82,6 +83,7 @@ export class Engine implements EngineApi {
   readonly restic: Restic;
   readonly volumeTransfers: VolumeTransfers;
   readonly runtime: Runtime;
+  readonly reclaimer: Reclaimer;
   readonly taskLogs: TaskLogsApi;
   readonly #parts: EngineParts;
   #cgroupDriver: CgroupDriver = 'cgroupfs';
@@ -99,6 +101,7 @@ export class Engine implements EngineApi {
     this.restic = this.#parts.restic;
     this.volumeTransfers = this.#parts.volumeTransfers;
     this.runtime = runtime;
+    this.reclaimer = this.#parts.reclaimer;
     this.taskLogs = this.#parts.taskLogs;
   }
 

@@ -13,7 +13,7 @@ import { ToolVersion } from '../../../common/formats/tool-version.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import type { Platform } from '../../runtime/image/store/types.ts';
 import { unmountBelow } from '../../runtime/rootfs.ts';
-import { diskUsage } from '../disk-usage.ts';
+import { diskUsage } from '../disk/usage.ts';
 import type { EventBus } from '../events.ts';
 import type { BuildCache, BuilderApi, BuildOptions, BuiltImage, ImagesApi } from '../types.ts';
 import { parentStages, withImageIds } from './base-images.ts';

@@ -7,7 +7,7 @@ import type { Logger } from '../../../common/log/logger.ts';
 import type { EndpointInfo } from '../../../netdriver/index.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { ProcessExit } from '../../runtime/task.ts';
-import type { DiskReserve } from '../disk-reserve.ts';
+import type { DiskReserve } from '../disk/reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { Sandboxes } from '../network/sandboxes.ts';
 import { type PendingExit, volumesOf } from '../record/record.ts';

@@ -8,7 +8,7 @@ import type { Logger } from '../../../common/log/logger.ts';
 import { parseReference } from '../../runtime/image/store/reference.ts';
 import type { NamedImage } from '../../runtime/image/store/store.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
-import type { DiskReserve } from '../disk-reserve.ts';
+import type { DiskReserve } from '../disk/reserve.ts';
 import type { EventBus } from '../events.ts';
 import type { KeptLogs } from '../logs/kept/kept-logs.ts';
 import { imagesOf } from '../record/record.ts';

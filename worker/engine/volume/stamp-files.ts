@@ -32,7 +32,7 @@ import {
 } from '../../../proto/gen/swarm/volumes.ts';
 import { syncFilesystemAsync } from '../../runtime/system/file-syscalls.ts';
 import { RemoteMounts } from '../../runtime/system/remote-mounts.ts';
-import type { DiskReserve } from '../disk-reserve.ts';
+import type { DiskReserve } from '../disk/reserve.ts';
 import type { StampEntry } from './stamp-rules.ts';
 import type { Presence, StampStorage } from './stamp-table.ts';
 

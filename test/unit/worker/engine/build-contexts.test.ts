@@ -22,7 +22,7 @@ import {
 } from '../../../../swarmctl/images/context-snapshot.ts';
 import { ContextUpload } from '../../../../swarmctl/images/context-upload.ts';
 import { ContextCache } from '../../../../worker/engine/build/context/context-cache.ts';
-import { diskUsage } from '../../../../worker/engine/disk-usage.ts';
+import { diskUsage } from '../../../../worker/engine/disk/usage.ts';
 import fc from '../../../support/fast-check.ts';
 import { ProjectDirectory } from '../../../support/project-directory.ts';
 import { skipReason as skip } from './harness.ts';

@@ -7,7 +7,7 @@ import {
   KeptCopy_Reason as Reason,
   VolumeStamp_State as State,
 } from '../../../../proto/gen/swarm/volumes.ts';
-import type { DiskReserve } from '../../disk-reserve.ts';
+import type { DiskReserve } from '../../disk/reserve.ts';
 import type { StandbySuccessor } from '../install-rules.ts';
 import { standbyReason } from '../install-rules.ts';
 import type { Seeds } from '../transfer/transfers.ts';

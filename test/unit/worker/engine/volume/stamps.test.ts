@@ -6,7 +6,7 @@ import { STACK_LABEL } from '../../../../../common/api/stacks/stack.ts';
 import { systemRandom as random } from '../../../../../common/base/random.ts';
 import { silentLogger as logger } from '../../../../../common/log/logger.ts';
 import { VolumeStamp_State as State, VolumeStamp } from '../../../../../proto/gen/swarm/volumes.ts';
-import { DiskReserve } from '../../../../../worker/engine/disk-reserve.ts';
+import { DiskReserve } from '../../../../../worker/engine/disk/reserve.ts';
 import { StampFiles } from '../../../../../worker/engine/volume/stamp-files.ts';
 import { StampTable } from '../../../../../worker/engine/volume/stamp-table.ts';
 import { mount, unmount } from '../../../../../worker/runtime/system/libc.ts';

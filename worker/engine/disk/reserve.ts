@@ -1,10 +1,10 @@
 import { appendFile, stat, statfs, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../common/async/clock.ts';
-import type { Startable } from '../../common/async/startable.ts';
-import { TriggerLoop } from '../../common/async/trigger-loop.ts';
-import type { Random } from '../../common/base/random.ts';
-import type { Logger } from '../../common/log/logger.ts';
+import type { Clock } from '../../../common/async/clock.ts';
+import type { Startable } from '../../../common/async/startable.ts';
+import { TriggerLoop } from '../../../common/async/trigger-loop.ts';
+import type { Random } from '../../../common/base/random.ts';
+import type { Logger } from '../../../common/log/logger.ts';
 
 const RESERVE_BYTES = 16 * 1024 * 1024;
 /** Of a file system that is small as a whole. */

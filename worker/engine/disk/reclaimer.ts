@@ -1,0 +1,128 @@
+import type { StatsFs } from 'node:fs';
+import { statfs } from 'node:fs/promises';
+import type { Logger } from '../../../common/log/logger.ts';
+import { isDiskFull } from '../../runtime/image/store/disk-full.ts';
+import { causesOf } from '../failure-reason.ts';
+
+/** What a node can make again, in the order of eviction. */
+export const REPRODUCIBLE = [
+  'built-images',
+  'build-cache',
+  'backup-cache',
+  'snapshots',
+  'pulled-images',
+] as const;
+
+/** Logs cannot be made again, so they go only after a write has failed. */
+const ALL_KINDS = [...REPRODUCIBLE, 'kept-logs'] as const;
+
+export type EvictableKind = (typeof ALL_KINDS)[number];
+
+/**
+ * Removes items, least valuable first, until `isEnough`. Resolves with whether it removed any.
+ * It must skip items in use rather than wait for them, because their user may be its caller.
+ */
+export type Evict = (isEnough: () => Promise<boolean>) => Promise<boolean>;
+
+export interface ReclaimOptions {
+  /** On the filesystem that needs space; by default the state directory. */
+  readonly dir?: string;
+  /** By default, all that is reproducible. */
+  readonly kinds?: readonly EvictableKind[];
+}
+
+/** Evicts caches, snapshots and unused images before an operation fails for disk space. */
+export class Reclaimer {
+  readonly #logger: Logger;
+  readonly #dir: string;
+  readonly #sources: { kind: EvictableKind; dir: string; evict: Evict }[] = [];
+
+  constructor(components: { readonly logger: Logger }, init: { readonly dir: string }) {
+    this.#logger = components.logger;
+    this.#dir = init.dir;
+  }
+
+  /** `dir` is on the filesystem of the items. */
+  register(kind: EvictableKind, evict: Evict, dir: string = this.#dir): void {
+    this.#sources.push({ kind, dir, evict });
+  }
+
+  /** Evicts until the disk `suffices`. Resolves with whether anything was removed. */
+  async reclaim(
+    suffices: (disk: StatsFs) => boolean,
+    { dir = this.#dir, kinds = REPRODUCIBLE }: ReclaimOptions = {},
+  ): Promise<boolean> {
+    const isEnough = async () => suffices(await statfs(dir));
+    let hasRemoved = false;
+    for (const source of this.#sourcesOf(kinds)) {
+      const disk = await statfs(dir);
+      if (suffices(disk)) break;
+      const own = await statfs(source.dir).catch(() => disk);
+      if (mayShareSpace(own, disk) && (await this.#evict(source, isEnough))) hasRemoved = true;
+    }
+    return hasRemoved;
+  }
+
+  /** Evicts while `check` throws, and rethrows if that does not help. */
+  async require(check: (disk: StatsFs) => void, options: ReclaimOptions = {}): Promise<void> {
+    const dir = options.dir ?? this.#dir;
+    const disk = await statfs(dir);
+    if (passes(check, disk)) return;
+    const empty = { ...disk, bavail: disk.blocks, bfree: disk.blocks, ffree: disk.files };
+    if (passes(check, empty)) await this.reclaim((now) => passes(check, now), options);
+    check(await statfs(dir));
+  }
+
+  /** For work of unknown size: repeats it after a full disk, as long as something can be evicted. */
+  async retrying<T>(action: () => Promise<T>, dir: string = this.#dir): Promise<T> {
+    const stages: (readonly EvictableKind[])[] = [REPRODUCIBLE, ALL_KINDS];
+    const makeSpace = async (): Promise<boolean> => {
+      const kinds = stages.shift();
+      if (!kinds) return false;
+      return (await this.reclaim(() => false, { dir, kinds })) || makeSpace();
+    };
+    for (;;) {
+      try {
+        return await action();
+      } catch (error) {
+        if (!causesOf(error).some(isDiskFull) || !(await makeSpace())) throw error;
+      }
+    }
+  }
+
+  /** Evicts all unused items of these kinds, on any filesystem. */
+  async evictAll(kinds: readonly EvictableKind[]): Promise<void> {
+    for (const { evict } of this.#sourcesOf(kinds)) await evict(async () => false);
+  }
+
+  #sourcesOf(kinds: readonly EvictableKind[]) {
+    return kinds.flatMap((kind) => this.#sources.filter((source) => source.kind === kind));
+  }
+
+  /** One source's failure must not keep the others from making space. */
+  #evict(
+    { kind, evict }: { kind: EvictableKind; evict: Evict },
+    isEnough: () => Promise<boolean>,
+  ): Promise<boolean> {
+    return evict(isEnough).catch((err: unknown) => {
+      this.#logger.warn({ err, kind }, 'failed to reclaim disk space');
+      return false;
+    });
+  }
+}
+
+const ZFS_MAGIC = 0x2fc12fc1;
+
+/** Device numbers would separate the subvolumes of one btrfs, and sizes the datasets of one ZFS pool. */
+function mayShareSpace(a: StatsFs, b: StatsFs): boolean {
+  return a.type === b.type && (a.blocks === b.blocks || a.type === ZFS_MAGIC);
+}
+
+function passes(check: (disk: StatsFs) => void, disk: StatsFs): boolean {
+  try {
+    check(disk);
+    return true;
+  } catch {
+    return false;
+  }
+}
