@@ -31,7 +31,7 @@ export { readManagerKeys, removeManagerState } from './cluster/startup/raft-stat
 export { electionMultiplier } from './consensus/constants.ts';
 export type { MemberStatus } from './consensus/types.ts';
 export type { ControllerStats } from './controller/runner.ts';
-export { maySeeBackup, maySeeRun } from './data/backups/access.ts';
+export { maySeeBackup, maySeeExpired, maySeeRun } from './data/backups/access.ts';
 export { runsOfBatch } from './data/backups/batch.ts';
 export type {
   BackupExecutor,
@@ -43,6 +43,7 @@ export type {
 } from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
 export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
+export { seriesOfGroup } from './data/backups/schedules/series.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';
 export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';

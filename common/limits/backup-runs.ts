@@ -34,6 +34,7 @@ export const BACKUP_RUN_LIMITS = {
     max: 100,
     hint: 'Remove them in several steps.',
   },
+  expired: { subject: 'expired backups that a run names; it counts the rest', max: 50 },
   records: { subject: 'finished runs that are kept as records', max: 200 },
   error: { subject: "a run's error; the rest is cut off", max: 2_000, unit: 'characters' },
 } as const satisfies LimitTable;

@@ -23,4 +23,13 @@ export const BACKUP_LIMITS = {
     unit: 'characters',
   },
   retention: { subject: 'backups that one retention rule keeps', max: 10_000 },
+  manualAge: {
+    subject: 'time for which a manual backup outlasts the retention',
+    max: 7 * 86_400,
+    unit: 'seconds',
+  },
+  manualBackups: {
+    subject: "a volume's newest manual backups that outlast the retention",
+    max: 200,
+  },
 } as const satisfies LimitTable;

@@ -80,7 +80,7 @@ export async function backUpCluster(
       warnings,
     };
     const bundle = writeBundle(header, state, imageLayout(images, survey.located));
-    const { series } = options;
+    const { series, trigger } = options;
     const tags = {
       clusterId,
       snapshotId: runId,
@@ -88,6 +88,7 @@ export async function backUpCluster(
       stack: '',
       group: [],
       ...(series && { series }),
+      ...(trigger && { trigger }),
     };
     const repository = await components.repository(target, 'cluster');
     const id = await repository.backUpStream(bundle, BUNDLE_FILE, tags, { onProgress, signal });

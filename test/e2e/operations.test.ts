@@ -178,8 +178,10 @@ test('a backup to a directory restores a running service in place', { skip }, as
   assert.equal(await readFile(fileOf('notes'), 'utf8'), 'before');
   assert.equal(await readFile(fileOf(kept), 'utf8'), 'after');
 
-  await swarmctl('volume update --backup nas --backup-keep last=1 notes');
-  await swarmctl('backup run notes');
+  await swarmctl('volume update --backup nas --backup-keep daily=7 notes');
+  assert.match(await swarmctl('backup ls notes'), /manual, kept until at least \d{4}-/);
+  await swarmctl('volume update --backup-keep last=1 notes');
+  assert.match(await swarmctl('backup run notes'), /^Expired backup \w{8} of notes on nas/m);
   await rm(fileOf('notes'));
   await swarmctl('backup run notes');
   const why = await lab.trySwarmctl(lab.manager, 'why', 'notes');

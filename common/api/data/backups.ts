@@ -74,6 +74,10 @@ export interface BackupObject {
   readonly Node?: string;
   /** Of the volume's stamp; empty for the cluster's state, and for a backup of 0.3.0. */
   readonly DataID: string;
+  /** Absent for a backup of 0.4.0 or earlier. */
+  readonly Trigger?: 'manual' | 'schedule' | undefined;
+  /** While a manual backup outlasts the retention: when that ends. */
+  readonly KeptUntil?: string | undefined;
   /** Why no retention removes it. */
   readonly Kept?: BackupKeptReason | undefined;
   /** The volume that now has the name has another data ID. */
@@ -169,6 +173,8 @@ export interface BackupRunVolume {
   readonly Node?: string;
 }
 
+export type ExpiredBackup = Pick<BackupObject, 'ID' | 'Target' | 'Volume' | 'CreatedAt'>;
+
 /** As `GET /backup-runs` and `GET /backup-runs/{id}` return it. */
 export interface BackupRunObject {
   readonly ID: string;
@@ -193,6 +199,10 @@ export interface BackupRunObject {
   readonly BackupID?: string;
   /** The backups of a changed state that belong to this backup of volumes, which ends with them. */
   readonly StateBackups?: readonly { readonly Target: string; readonly BackupID?: string }[];
+  /** The backups that retention removed after this one, also of other volumes on the target. */
+  readonly Expired?: readonly ExpiredBackup[];
+  /** The number of those that `Expired` omits. */
+  readonly MoreExpired?: number;
   /** Why it failed, or what it waits for. */
   readonly Error?: string;
   readonly Warnings: readonly string[];

@@ -1,7 +1,7 @@
 import type { Retention } from '../../../proto/gen/swarm/protection.ts';
 import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 import type { SnapshotRequest } from './snapshot.ts';
-import type { BackupTags } from './stored-backup.ts';
+import type { BackupTags, StoredBackup } from './stored-backup.ts';
 
 /** A target has two repositories, so that workers cannot decrypt the cluster's state. */
 export type RepositoryKind = 'volumes' | 'cluster';
@@ -13,7 +13,7 @@ export interface RunRef {
   readonly nodeId: string;
 }
 
-export interface BackupJob extends RunRef, Pick<BackupTags, 'node' | 'series'> {
+export interface BackupJob extends RunRef, Pick<BackupTags, 'node' | 'series' | 'trigger'> {
   readonly clusterId: string;
   readonly snapshot: SnapshotRequest;
   /** By volume. */
@@ -45,4 +45,10 @@ export interface Expiry {
   readonly dismissed?: readonly KeptCopy[];
   /** The IDs of backups that a user has named for removal, of any cluster. */
   readonly named?: readonly string[];
+}
+
+export interface ExpiryResult {
+  readonly expired: readonly StoredBackup[];
+  /** The backups that stay in spite of the retention, because no other has their data. */
+  readonly kept: readonly KeptCopy[];
 }

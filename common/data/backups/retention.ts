@@ -35,3 +35,13 @@ export function validateRetention(keep: Retention): void {
 export function formatRetention(keep: Partial<Retention> | undefined): string {
   return RETENTION_RULES.flatMap((rule) => (keep?.[rule] ? `${rule}=${keep[rule]}` : [])).join(',');
 }
+
+/** Whether any rule keeps backups by their time. `last` alone is a count, which also limits manual backups. */
+export function hasPeriodRule(keep: Retention): boolean {
+  return RETENTION_RULES.some((rule) => rule !== 'last' && keep[rule] > 0);
+}
+
+/** When a manual backup becomes subject to the retention. */
+export function graceEndOf(takenAtMs: number): number {
+  return takenAtMs + BACKUP_LIMITS.manualAge.max * 1_000;
+}

@@ -17,7 +17,11 @@ export interface BackupTags {
   readonly node?: string | undefined;
   /** Retention applies to each by itself: the hostname of a per-node copy, or `EXTRA_SERIES`. */
   readonly series?: string | undefined;
+  /** Absent for a backup of 0.4.0 or earlier, which retention treats as manual. */
+  readonly trigger?: BackupTrigger | undefined;
 }
+
+export type BackupTrigger = 'manual' | 'schedule';
 
 /** The backups of the cluster's state that the backups of volumes cause. */
 export const EXTRA_SERIES = 'extra';

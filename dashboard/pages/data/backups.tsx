@@ -3,7 +3,7 @@
 import type { BackupRunObject, BackupTargetObject } from '../../../common/api/data/backups.ts';
 import { hasRunEnded } from '../../../common/api/data/backups.ts';
 import { mergedByCause } from '../../../common/api/health/by-cause.ts';
-import { runTitle } from '../../../common/data/backups/text.ts';
+import { expirySummary, runTitle } from '../../../common/data/backups/text.ts';
 import { backupSeries, type Series } from '../../state/backups.ts';
 import { percent, shortDuration } from '../../state/format.ts';
 import { href } from '../../state/route.ts';
@@ -136,7 +136,9 @@ function RunList({ runs }: { runs: readonly BackupRunObject[] }) {
             <>
               <RowName text={runTitle(run)} />
               <Note
-                text={[run.Error?.split('\n')[0], ...run.Warnings].filter(Boolean).join('\n')}
+                text={[run.Error?.split('\n')[0], ...run.Warnings, expirySummary(run)]
+                  .filter(Boolean)
+                  .join('\n')}
               />
             </>
           ),

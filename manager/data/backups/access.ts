@@ -6,6 +6,7 @@ import { isSlotVolumeName } from '../../../common/data/volume-stamp.ts';
 import {
   type BackupRun,
   type BackupRunRef,
+  type NamedBackup,
   BackupRun_Phase as Phase,
   type StartBackupRequest,
   type StartRestoreRequest,
@@ -39,6 +40,11 @@ export function maySeeRun(caller: Caller, run: BackupRun): boolean {
   const volumes = [...run.volumes, ...run.named];
   if (run.named.some(({ volume }) => volume === '')) return false;
   return volumes.length > 0 && volumes.every(({ stack }) => coversStack(caller, stack));
+}
+
+/** A run also expires the backups of other stacks on its target. */
+export function maySeeExpired(caller: Caller, { volume, stack }: NamedBackup): boolean {
+  return caller.Role === 'admin' || (volume !== '' && coversStack(caller, stack));
 }
 
 /** Empty for the admins. */

@@ -2,7 +2,11 @@ import { SwarmError } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { safeCount } from '../../../common/base/safe-count.ts';
-import { EXTRA_SERIES, type StoredBackup } from '../../../common/data/backups/stored-backup.ts';
+import {
+  type BackupTrigger,
+  EXTRA_SERIES,
+  type StoredBackup,
+} from '../../../common/data/backups/stored-backup.ts';
 import {
   type BackupRun,
   BackupRun_Phase as Phase,
@@ -24,6 +28,7 @@ import {
   recordBackup,
   recordExpiry,
   recordKept,
+  withExpired,
 } from './retention.ts';
 import type { RunSession } from './run-session.ts';
 import { digestToStore, queueStateBackups, recordState } from './schedules/changed-state.ts';
@@ -129,11 +134,16 @@ function backUpOnNode(session: RunSession, volumes: readonly RunVolume[]): Promi
       stacks,
       node,
       series: volumes[0]?.nodeId && node,
+      trigger: triggerOf(session.record),
       clusterId: session.clusterId,
       takenAtMs: clock.now(),
     };
     return session.executor.backUp(target, job, options);
   });
+}
+
+function triggerOf({ isScheduled }: BackupRun): BackupTrigger {
+  return isScheduled ? 'schedule' : 'manual';
 }
 
 function withBackupId(volume: RunVolume, stored: readonly StoredBackup[]): RunVolume {
@@ -146,7 +156,11 @@ async function backUpCluster(session: RunSession): Promise<Outcome> {
   const archiver = requirePort(session.components.clusterArchiver);
   const series = session.record.isExtra ? EXTRA_SERIES : undefined;
   const { backupId, warnings } = await session.callTarget((target, options) =>
-    archiver.backUp(target, session.record.id, { ...options, series }),
+    archiver.backUp(target, session.record.id, {
+      ...options,
+      series,
+      trigger: triggerOf(session.record),
+    }),
   );
   return { result: { clusterBackupId: backupId, warnings }, stored: [] };
 }
@@ -173,16 +187,18 @@ async function prune(session: RunSession, first: GroupExpiry | undefined): Promi
   for (let next = first; next; ) {
     const { since: _, ...due } = next;
     const expiry: Expiry = { ...due, clusterId: session.clusterId };
-    const { kept, error, cause } = await session
+    const { result, error, cause } = await session
       .callTarget((target, options) => session.executor.expire(target, expiry, options))
       .then(
-        (found) => ({ kept: found, error: '', cause: undefined }),
-        (cause) => ({ kept: undefined, error: session.describe(cause), cause }),
+        (found) => ({ result: found, error: '', cause: undefined }),
+        (cause) => ({ result: undefined, error: session.describe(cause), cause }),
       );
     next = await session.write((tx, run, now) => {
       recordExpiry(tx, run.target, expiry, error);
-      if (kept) recordKept(tx, run.target, expiry.volumes, kept);
-      if (!error) return pruneOrEnd(tx, run, now);
+      if (result) {
+        recordKept(tx, run.target, expiry.volumes, result.kept);
+        return pruneOrEnd(tx, withExpired(run, result.expired), now);
+      }
       const damage = damageIn(tx, cause);
       if (damage.foundDamage) recordDamage(tx, { ...run, ...damage }, error, now);
       const failure = damageError(tx, run.target);

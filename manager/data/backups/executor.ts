@@ -1,13 +1,13 @@
 import type {
   BackupJob,
   Expiry,
+  ExpiryResult,
   RepositoryKind,
   RestoreJob,
 } from '../../../common/data/backups/jobs.ts';
 import type { JobOptions } from '../../../common/data/backups/snapshot.ts';
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import type { BackupTargetSpec as Target } from '../../../proto/gen/swarm/backups.ts';
-import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 
 export type * from '../../../common/data/backups/jobs.ts';
 
@@ -26,8 +26,8 @@ export interface BackupExecutor {
   /** Newest first. */
   list(target: Target, kind: RepositoryKind, signal: AbortSignal): Promise<StoredBackup[]>;
   backUp(target: Target, job: BackupJob, options: JobOptions): Promise<StoredBackup[]>;
-  /** Applies a retention, and frees the space. Resolves with the backups that stay in spite of it. */
-  expire(target: Target, expiry: Expiry, options: JobOptions): Promise<KeptCopy[]>;
+  /** Applies a retention, and frees the space. */
+  expire(target: Target, expiry: Expiry, options: JobOptions): Promise<ExpiryResult>;
   verify(target: Target, readsData: boolean, options: JobOptions): Promise<void>;
   /** Downloads beside the volumes, whose writers may still run. */
   stage(target: Target, job: RestoreJob, options: JobOptions): Promise<void>;
@@ -44,6 +44,6 @@ export interface ClusterArchiver {
   backUp(
     target: Target,
     runId: string,
-    options: JobOptions & Pick<StoredBackup, 'series'>,
+    options: JobOptions & Pick<StoredBackup, 'series' | 'trigger'>,
   ): Promise<{ backupId: string; warnings: string[] }>;
 }

@@ -27,7 +27,7 @@ import { endRun, jobKey, pendingRuns } from './records.ts';
 import { planRemoval, requireConfirmed, validateRemoval } from './removal-plan.ts';
 import { type BackupContext, callTarget, requireTarget } from './targets/calls.ts';
 
-/** Answers with an equal backup that is still queued, since that will hold all writes up to now. */
+/** Answers with an equal manual backup that is still queued, since that will hold all writes up to now. */
 export function startBackup(
   context: BackupContext,
   { volume, target }: StartBackupRequest,
@@ -115,7 +115,8 @@ export async function startRun(
     const run = { ...plan(tx), id: newId(context.random) };
     requirePort(context.backupExecutor);
     const queued = pendingRuns(tx).find(
-      (other) => other.phase === Phase.QUEUED && jobKey(other) === jobKey(run),
+      (other) =>
+        other.phase === Phase.QUEUED && !other.isScheduled && jobKey(other) === jobKey(run),
     );
     if (queued) return queued.id;
     createRun(tx, context, run);

@@ -2,8 +2,10 @@
 
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import { wasEmptiedSince } from '../../../common/data/lineage.ts';
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import { VOLUME_RECORD_LIMITS } from '../../../common/limits/volume-records.ts';
 import {
+  type BackupRun,
   BackupRun_Phase as Phase,
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
@@ -66,6 +68,20 @@ export function recordExpiry(
 ): void {
   for (const series of seriesOfGroup(tx, target, volumes))
     updateStatus(tx, series, { unprunedSince: undefined, pruneError });
+}
+
+/** No decision reads these fields, so they need no feature level: an older manager may drop them. */
+export function withExpired(run: BackupRun, backups: readonly StoredBackup[]): BackupRun {
+  const added = backups.map(({ id, volume, stack, takenAtMs }) => ({
+    id,
+    volume,
+    stack,
+    takenAt: new Date(takenAtMs),
+  }));
+  const all = [...run.expired, ...added];
+  const expired = all.slice(0, BACKUP_RUN_LIMITS.expired.max);
+  const moreExpired = (run.moreExpired ?? 0) + all.length - expired.length;
+  return { ...run, expired, moreExpired: moreExpired || undefined };
 }
 
 /** If the volume was emptied since the backup before, that one is its last full one. */

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { BackupRunObject } from '../../../common/api/data/backups.ts';
-import { runTitle, volumeNames } from '../../../common/data/backups/text.ts';
+import { expirySummary, runTitle, volumeNames } from '../../../common/data/backups/text.ts';
 import { type Context, forEachName, print } from '../../output/context.ts';
 import { ago } from '../../output/human.ts';
 import { type Column, LIST_FORMAT, type ListOptions, printList } from '../../output/list.ts';
@@ -36,7 +36,13 @@ export function register(backup: Command, context: Context): void {
     .option('-q, --quiet', 'print IDs only')
     .action(async (flags: ListOptions) => {
       const runs = await context.api.get<BackupRunObject[]>('/backup-runs');
-      printList(context, runs, COLUMNS, flags, ({ ID }) => ID);
+      const note = {
+        key: 'Note',
+        header: 'NOTE',
+        value: expirySummary,
+        hidden: !runs.some(expirySummary),
+      };
+      printList(context, runs, [...COLUMNS, note], flags, ({ ID }) => ID);
     });
   backup
     .command('wait')

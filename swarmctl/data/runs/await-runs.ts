@@ -10,7 +10,7 @@ import {
   slotName,
   waitUntilResumed,
 } from '../follow/slots.ts';
-import { batchFailure, runOutcome, runProgress } from './run-status.ts';
+import { batchFailure, expiryLines, runOutcome, runProgress } from './run-status.ts';
 
 export interface RunFlags extends ResumeOptions {
   readonly detach?: boolean;
@@ -58,6 +58,11 @@ export async function awaitRuns(
       `Nothing was cancelled. On any manager: swarmctl backup wait ${left.map(({ ID }) => ID).join(' ')}`,
     report: (run) => {
       report(context, run, quiet);
+      // Several runs may share a backup of the state, and what that expired.
+      for (const line of quiet ? [] : expiryLines(run)) {
+        if (!shown.has(line)) print(context, line);
+        shown.add(line);
+      }
       warn(run);
     },
   };

@@ -77,6 +77,14 @@ export function runOutcome(run: BackupRunObject): string[] {
   ]);
 }
 
+export function expiryLines({ Expired = [], MoreExpired }: BackupRunObject): string[] {
+  const lines = Expired.map(
+    ({ ID, Volume, Target, CreatedAt }) =>
+      `Expired backup ${shortBackupId(ID)} of ${backupSubject(Volume)} on ${Target}, taken at ${CreatedAt.replace(/\.\d+/, '')}.`,
+  );
+  return MoreExpired ? [...lines, `Expired ${MoreExpired} more.`] : lines;
+}
+
 function activity(
   { Type, Phase, Bytes, TotalBytes, StateBackups, AwaitsBatch }: BackupRunObject,
   isTerminal: boolean,

@@ -5,6 +5,7 @@ import { heartbeat } from '../../../common/data/backups/heartbeat.ts';
 import type {
   BackupJob,
   Expiry,
+  ExpiryResult,
   RepositoryKind,
   RestoreJob,
 } from '../../../common/data/backups/jobs.ts';
@@ -13,7 +14,6 @@ import type { JobOptions } from '../../../common/data/backups/snapshot.ts';
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
 import type { BackupExecutor } from '../../../manager/index.ts';
 import type { BackupTargetSpec as Target } from '../../../proto/gen/swarm/backups.ts';
-import type { KeptCopy } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeAccess, type Restic } from '../../../worker/index.ts';
 import { BACKUP_PATH } from '../protocol.ts';
 import type { BackupRequest } from '../server/backup.ts';
@@ -41,7 +41,7 @@ export class ResticExecutor implements BackupExecutor {
     return (await this.#restic.open(target, kind)).list(signal);
   }
 
-  async expire(target: Target, expiry: Expiry, options: JobOptions): Promise<KeptCopy[]> {
+  async expire(target: Target, expiry: Expiry, options: JobOptions): Promise<ExpiryResult> {
     const kind = expiry.volumes.length > 0 ? 'volumes' : 'cluster';
     const repository = await this.#restic.open(target, kind);
     const nowMs = this.#components.clock.now();

@@ -105,18 +105,18 @@ describe('the backup commands', { skip: noLab }, () => {
     assert.match(await must('swarmctl backup ls'), /\(cluster state\)/);
   });
 
-  test('a scheduled backup expires an older one, and none of another volume', async () => {
+  test('a scheduled backup expires an older one, but no manual one and none of another volume', async () => {
     await deploy('blog', {});
     await must('swarmctl backup run blog_db');
     const manual = await must('swarmctl backup ls -q blog_db');
-    await deploy('blog', { schedule: '* * * * *', keep: { last: 1 } });
-    const runs = () => must("swarmctl backup runs --format '{{.Scheduled}} {{.Phase}} {{.ID}}'");
-    await converges(async () => assert.match(await runs(), /^true/m));
+    await deploy('blog', { schedule: '*/10 * * * * *', keep: { last: 1 } });
+    const runs = () => must("swarmctl backup runs --format '{{.Scheduled}} {{.Phase}} {{.Note}}'");
+    await converges(async () => assert.match(await runs(), /^true completed expired \w{8}/m));
     await deploy('blog', { keep: { last: 1 } });
     await must('swarmctl backup wait $(swarmctl backup runs -q)');
     const kept = await must("swarmctl backup ls --format '{{.Volume}} {{.ID}}'");
-    assert.deepEqual(kept.match(/^\w+/gm), ['blog_db', 'shop_db']);
-    assert.ok(!kept.includes(manual));
+    assert.deepEqual(kept.match(/^\w+/gm), ['blog_db', 'blog_db', 'shop_db']);
+    assert.ok(kept.includes(manual));
   });
 
   test("a deployer sees, backs up and restores only its stack's volumes", async () => {

@@ -167,9 +167,14 @@ test('repositories', AS_ROOT, async (t) => {
 
   await t.test("retention leaves a user's own snapshots", async () => {
     await plain('backup', '--tag', 'volume=db', node.dataOf('db'));
-    const [newest] = await executor.list(target, 'volumes', signal);
+    const [newest, ...older] = await executor.list(target, 'volumes', signal);
     const keep = Retention.fromPartial({ last: 1 });
-    await executor.expire(target, { clusterId: 'c', volumes: ['db'], keep }, OPTIONS);
+    const { expired } = await executor.expire(
+      target,
+      { clusterId: 'c', volumes: ['db'], keep },
+      OPTIONS,
+    );
+    assert.deepEqual(new Set(expired), new Set(older));
     assert.deepEqual(await executor.list(target, 'volumes', signal), [newest]);
     assert.equal(fs.readdirSync(join(address, 'snapshots')).length, 2);
     await executor.verify(target, true, OPTIONS);

@@ -75,10 +75,10 @@ export class SimRestic {
       probe: async () => REPOSITORY_ID,
       list: async () => this.backups.toReversed(),
       expire: async (_target, expiry) => {
-        if (caller.ended) return [];
+        if (caller.ended) return { expired: [], kept: [] };
         const { expired, kept } = reviewBackups(this.backups, expiry, caller.clock.now());
         this.backups = this.backups.filter((backup) => !expired.includes(backup));
-        return kept;
+        return { expired, kept };
       },
       verify: async () => undefined,
       backUp: (_target, job) =>

@@ -1,3 +1,4 @@
+import type { Caller } from '../../../../common/api/access/roles.ts';
 import type {
   BackupKeptReason,
   BackupObject,
@@ -10,14 +11,17 @@ import type {
 import { groupBy } from '../../../../common/base/group-by.ts';
 import { formatClusterPolicy } from '../../../../common/data/backups/cluster-policy.ts';
 import { completeGroupOf } from '../../../../common/data/backups/groups.ts';
+import { graceEndOf, hasPeriodRule } from '../../../../common/data/backups/retention.ts';
 import type { StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
 import {
   homeCopies,
   isCompletedOwner,
   isForTarget,
+  maySeeExpired,
   nodeName,
   ownerName,
   type ReadTx,
+  seriesOfGroup,
   usesOf,
 } from '../../../../manager/index.ts';
 import {
@@ -71,11 +75,12 @@ export function backupConverter(
     Size: backup.bytes,
     DataID: backup.version?.dataId ?? '',
     Node: (backup.volume && backup.series) || undefined,
+    Trigger: backup.trigger,
   });
 }
 
 /** Adds what the volume's records say about a backup. */
-export function withRecords(tx: ReadTx, backup: BackupObject): BackupObject {
+export function withRecords(tx: ReadTx, backup: BackupObject, now: number): BackupObject {
   const { ID, Target, Volume, DataID, OtherCluster } = backup;
   const status = tx.get('protection', Volume)?.backups;
   const kept = status?.kept.find(({ backupId }) => backupId === ID && isForTarget(status, Target));
@@ -84,12 +89,24 @@ export function withRecords(tx: ReadTx, backup: BackupObject): BackupObject {
   return {
     ...backup,
     Kept: kept && (Reason[kept.reason].toLowerCase() as BackupKeptReason),
+    KeptUntil: kept ? undefined : keptUntil(tx, backup, now),
     EarlierVolume:
       DataID !== '' && !OtherCluster && current.length > 0 && !current.includes(DataID),
   };
 }
 
-export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
+function keptUntil(tx: ReadTx, backup: BackupObject, now: number): string | undefined {
+  const { Trigger, Complete, OtherCluster, CreatedAt, Target, Group } = backup;
+  const until = graceEndOf(Date.parse(CreatedAt));
+  if (Trigger !== 'manual' || !Complete || OtherCluster || until <= now) return undefined;
+  const applies = seriesOfGroup(tx, Target, Group).some(
+    ({ policy }) => policy.keep && hasPeriodRule(policy.keep),
+  );
+  return applies ? new Date(until).toISOString() : undefined;
+}
+
+/** `caller` is undefined for an admin. */
+export function backupRunToApi(tx: ReadTx, run: BackupRun, caller?: Caller): BackupRunObject {
   const restored = run.type === Type.RESTORE ? run.volumes.map(({ name }) => name) : [];
   const removed = run.named.map(({ id, volume }) => ({
     name: volume,
@@ -122,6 +139,30 @@ export function backupRunToApi(tx: ReadTx, run: BackupRun): BackupRunObject {
     Error: run.error || undefined,
     Warnings: run.warnings,
     ...withStateBackups(tx, run),
+    ...expiredBy(tx, run, caller),
+  };
+}
+
+/** Includes the backups of the state that the run caused, to which it may have left its pruning. */
+function expiredBy(
+  tx: ReadTx,
+  run: BackupRun,
+  caller: Caller | undefined,
+): Partial<BackupRunObject> {
+  const states = run.stateRunIds.flatMap((id) => tx.get('backupRun', id) ?? []);
+  const runs = [run, ...states.filter(({ isExtra }) => isExtra)];
+  const all = runs.flatMap(({ expired, target }) => expired.map((one) => ({ ...one, target })));
+  const visible = all.filter((one) => !caller || maySeeExpired(caller, one));
+  if (visible.length === 0) return {};
+  const more = runs.reduce((sum, { moreExpired = 0 }) => sum + moreExpired, 0);
+  return {
+    Expired: visible.map(({ id, target, volume, takenAt }) => ({
+      ID: id,
+      Target: target,
+      Volume: volume,
+      CreatedAt: rfc3339(takenAt),
+    })),
+    MoreExpired: (visible.length === all.length && more) || undefined,
   };
 }
 

@@ -17,12 +17,12 @@ export const backupRunRoutes: RouteGroup = (app, { node }) => {
     requireManager(node).read((tx) =>
       visibleRuns(tx, request)
         .sort((a, b) => Number(b.meta?.createdAt) - Number(a.meta?.createdAt))
-        .map((run) => backupRunToApi(tx, run)),
+        .map((run) => backupRunToApi(tx, run, restrictedAccess(request)?.caller)),
     ),
   );
 
   app.get<ById>('/backup-runs/:id', (request) =>
-    requireManager(node).read((tx) => backupRunToApi(tx, findRun(tx, request, request.params.id))),
+    requireManager(node).read((tx) => inspectRun(tx, request, request.params.id)),
   );
 
   app.post<ById>('/backup-runs/:id/cancel', async (request) => {
@@ -39,9 +39,13 @@ export async function runResponse(
   request: FastifyRequest,
   { runId }: BackupRunRef,
 ): Promise<BackupRunObject> {
-  const run = await manager.read((tx) => backupRunToApi(tx, findRun(tx, request, runId)));
+  const run = await manager.read((tx) => inspectRun(tx, request, runId));
   if (run.Stack) annotate(request, { Stack: run.Stack });
   return run;
+}
+
+function inspectRun(tx: ReadTx, request: FastifyRequest, prefix: string): BackupRunObject {
+  return backupRunToApi(tx, findRun(tx, request, prefix), restrictedAccess(request)?.caller);
 }
 
 function visibleRuns(tx: ReadTx, request: FastifyRequest): BackupRun[] {

@@ -155,7 +155,7 @@ async function listBackups(
       .filter((one) => (!volume || one.volume === volume) && (!stack || one.stack === stack))
       .filter((one) => !caller || maySeeBackup(tx, caller, one))
       .map(backupConverter(backups, target, clusterOf(tx).id))
-      .map((one) => withRecords(tx, one)),
+      .map((one) => withRecords(tx, one, components.clock.now())),
   );
 }
 
@@ -226,7 +226,7 @@ async function previewRemoval(
     const plan = planRemoval(tx, { ...wanted, target }, backups, caller);
     const convert = backupConverter(backups, target, clusterOf(tx).id);
     return {
-      Backups: plan.backups.map((one) => withRecords(tx, convert(one))),
+      Backups: plan.backups.map((one) => withRecords(tx, convert(one), components.clock.now())),
       Newest: plan.newest.map(({ id }) => id),
       Warnings: plan.run.warnings,
     };

@@ -12,7 +12,7 @@ import type { Repository } from './repository.ts';
 export async function backUpGroup(
   snapshots: Pick<VolumeSnapshots, 'use'>,
   repository: Repository,
-  { clusterId, node, series, snapshot, stacks, takenAtMs }: BackupJob,
+  { clusterId, node, series, snapshot, stacks, takenAtMs, trigger }: BackupJob,
   options: JobOptions,
 ): Promise<StoredBackup[]> {
   options.onProgress({ step: 'snapshot', bytes: 0, totalBytes: 0 });
@@ -33,6 +33,7 @@ export async function backUpGroup(
         stack: owners.get(name) ?? '',
         ...(node && { node }),
         ...(series && { series }),
+        ...(trigger && { trigger }),
         version: dataVersionOf(stamp),
       };
       const source = { dir, names: BACKUP_NAMES, tags, takenAtMs, attempt, diskBytes: bytes };

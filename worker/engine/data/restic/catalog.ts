@@ -47,6 +47,7 @@ export function formatTags(tags: SnapshotTags): string[] {
     ['cluster', tags.clusterId],
     ['node', tags.node ?? ''],
     ['series', tags.series ?? ''],
+    ['trigger', tags.trigger ?? ''],
     ['snapshot', tags.snapshotId],
     ...tags.group.map((name) => ['group', name] as const),
     ['attempt', tags.attempt],
@@ -72,6 +73,7 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
   const values = new URLSearchParams(tags.join('&'));
   const text = (key: string) => values.get(key) ?? '';
   const entries = safeCount(Number(text('entries')));
+  const trigger = text('trigger');
   return {
     id,
     clusterId: text('cluster'),
@@ -82,6 +84,7 @@ export function entryOf(snapshot: ResticSnapshot): CatalogEntry | undefined {
     ...versionIn(text('version')),
     ...(text('node') && { node: text('node') }),
     ...(text('series') && { series: text('series') }),
+    ...((trigger === 'manual' || trigger === 'schedule') && { trigger }),
     attempt: text('attempt'),
     entries,
     diskBytes: safeCount(Number(text('disk-bytes'))),
@@ -123,6 +126,7 @@ export function storedBackup(entry: CatalogEntry): StoredBackup {
     ...(version && { version }),
     ...(entry.node && { node: entry.node }),
     ...(entry.series && { series: entry.series }),
+    ...(entry.trigger && { trigger: entry.trigger }),
   };
 }
 

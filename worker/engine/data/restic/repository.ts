@@ -3,11 +3,10 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
-import type { Expiry } from '../../../../common/data/backups/jobs.ts';
+import type { Expiry, ExpiryResult } from '../../../../common/data/backups/jobs.ts';
 import type { BackupTags, StoredBackup } from '../../../../common/data/backups/stored-backup.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
-import type { KeptCopy } from '../../../../proto/gen/swarm/volumes.ts';
 import type { RepositoryAccess } from './access.ts';
 import {
   type CatalogEntry,
@@ -182,12 +181,13 @@ export class Repository {
     }
   }
 
-  /** Resolves with the backups that stay in spite of the retention. */
-  async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<KeptCopy[]> {
+  /** Removes backups, and frees their space. */
+  async expire(expiry: Expiry, nowMs: number, options: TransferOptions): Promise<ExpiryResult> {
     const catalog = await this.catalog(options.signal, { isStrict: true });
-    const { expired, kept } = reviewBackups(catalog, expiry, nowMs);
-    const ids = expired.slice(0, RESTIC_LIMITS.expired.max).map(({ id }) => id);
-    if (ids.length === 0) return kept;
+    const { expired: due, kept } = reviewBackups(catalog, expiry, nowMs);
+    const expired = due.slice(0, RESTIC_LIMITS.expired.max).map(storedBackup);
+    const ids = expired.map(({ id }) => id);
+    if (ids.length === 0) return { expired, kept };
     // A backup reuses whatever the index lists, so the newer ones are whole only if no pack is lost.
     if (ids.some((id) => !expiry.named?.includes(id)))
       await this.run(transfer(['prune', '--dry-run'], options));
@@ -204,7 +204,7 @@ export class Repository {
         hint,
       });
     });
-    return kept;
+    return { expired, kept };
   }
 
   async verify(readsData: boolean, options: TransferOptions): Promise<void> {

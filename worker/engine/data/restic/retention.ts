@@ -1,7 +1,9 @@
 import { groupBy } from '../../../../common/base/group-by.ts';
 import type { Expiry } from '../../../../common/data/backups/jobs.ts';
+import { graceEndOf, hasPeriodRule } from '../../../../common/data/backups/retention.ts';
 import type { CopyVersion } from '../../../../common/data/lineage.ts';
 import { descends, isAsFull, wasEmptiedSince } from '../../../../common/data/lineage.ts';
+import { BACKUP_LIMITS } from '../../../../common/limits/backups.ts';
 import type { Retention } from '../../../../proto/gen/swarm/protection.ts';
 import { type KeptCopy, KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { type CatalogEntry, isComplete, usableGroups } from './catalog.ts';
@@ -146,8 +148,26 @@ function pastRetention(
   return own.filter((entry) => isInScope(entry) && !kept.has(entry) && isSuperseded(entry));
 }
 
-/** The newest backup of each of the last periods that have one. */
+/** The backups of one series that stay. See docs/reference/backups.md#retention. */
 function retained(
+  newestFirst: readonly CatalogEntry[],
+  keep: Retention,
+  nowMs: number,
+): CatalogEntry[] {
+  const scheduled = newestFirst.filter(({ trigger }) => trigger === 'schedule');
+  const recentManual = newestFirst
+    .filter(({ trigger, takenAtMs }) => trigger !== 'schedule' && nowMs < graceEndOf(takenAtMs))
+    .slice(0, hasPeriodRule(keep) ? BACKUP_LIMITS.manualBackups.max : keep.last);
+  // The scheduled backups also count by themselves, so that a manual one displaces none of them.
+  return [
+    ...keptByRules(newestFirst, keep, nowMs),
+    ...keptByRules(scheduled, keep, nowMs),
+    ...recentManual,
+  ];
+}
+
+/** The newest backup of each of the last periods that have one. */
+function keptByRules(
   newestFirst: readonly CatalogEntry[],
   keep: Retention,
   nowMs: number,

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Caller } from '../../../../../common/api/access/roles.ts';
 import { sleep } from '../../../../../common/async/clock.ts';
 import { SwarmError } from '../../../../../common/base/errors.ts';
+import { expirySummary } from '../../../../../common/data/backups/text.ts';
 import { BACKUP_RUN_LIMITS } from '../../../../../common/limits/backup-runs.ts';
 import { namesOf } from '../../../../../manager/data/backups/records.ts';
 import { isUnfinished } from '../../../../../manager/model/volumes/restores.ts';
@@ -11,6 +13,7 @@ import {
   UpdateBackupTargetRequest,
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { Retention } from '../../../../../proto/gen/swarm/protection.ts';
+import { backupRunToApi } from '../../../../../swarmd/api/convert/data/backups.ts';
 import { backupBench, HOUR, MINUTE } from './backup-bench.ts';
 
 test('a group gets one backup per instant, and one after any downtime', async (t) => {
@@ -200,4 +203,41 @@ test('a backup to a damaged target fails, and expires nothing until a verificati
   executor.steps = {};
   await bench.verify();
   assert.equal((await bench.backUp())().error, '');
+});
+
+test('a manual backup is tagged as such, even while a scheduled one is queued', async (t) => {
+  const bench = await backupBench(t);
+  await bench.protect({ schedule: '* * * * *' });
+  const release = bench.executor.block('verify');
+  await bench.verify();
+  await bench.run(MINUTE);
+  await bench.backUp();
+  release();
+  await bench.backUp('');
+  const triggers = bench.executor.calls.flatMap(({ step, trigger }) =>
+    trigger ? `${step} ${trigger}` : [],
+  );
+  assert.deepEqual([...new Set(triggers)].sort(), [
+    'archive manual',
+    'backUp manual',
+    'backUp schedule',
+  ]);
+});
+
+test('a run names what it expired up to a limit, and a deployer sees only its own', async (t) => {
+  const bench = await backupBench(t);
+  await bench.protect({ keep: { last: 1 } });
+  await bench.backUp();
+  const { max } = BACKUP_RUN_LIMITS.expired;
+  for (let at = 0; at < max + 2; at++)
+    bench.executor.expiring.push({ ...bench.executor.backups[0]!, id: `${at}`, stack: `s${at}` });
+  const run = await bench.backUp();
+  const summary = (caller?: Caller) =>
+    expirySummary(bench.store.view((tx) => backupRunToApi(tx, run(), caller)));
+  assert.equal(run().expired.length, max);
+  assert.equal(summary(), `expired 0, 1, 2 and ${max - 1} more`);
+  assert.equal(
+    summary({ Name: 'ci', Role: 'deployer', Stacks: ['s7'], Via: 'token' }),
+    'expired 7',
+  );
 });

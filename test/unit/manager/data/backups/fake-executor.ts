@@ -20,6 +20,7 @@ export interface ExecutorCall {
   readonly epoch?: number;
   readonly expiry?: Expiry;
   readonly series?: string | undefined;
+  readonly trigger?: string | undefined;
   readonly onProgress?: JobOptions['onProgress'];
 }
 
@@ -32,6 +33,8 @@ interface Disks {
 export class FakeExecutor implements BackupExecutor {
   readonly calls: ExecutorCall[] = [];
   readonly backups: StoredBackup[] = [];
+  /** What the next expiry reports. */
+  readonly expiring: StoredBackup[] = [];
   /** `run/node/volume` */
   readonly installed = new Set<string>();
   /** What a step does before it succeeds. `install` runs once for each volume. */
@@ -106,7 +109,7 @@ export class FakeExecutor implements BackupExecutor {
 
   async expire(_target: unknown, expiry: Expiry, options: JobOptions) {
     await this.#call({ step: 'expire', expiry }, options);
-    return [];
+    return { expired: this.expiring.splice(0), kept: [] };
   }
 
   verify(_target: unknown, _readsData: boolean, options: JobOptions): Promise<void> {

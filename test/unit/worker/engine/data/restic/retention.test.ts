@@ -47,7 +47,7 @@ function expired(entries: CatalogEntry[], keep: Partial<Retention>, volumes = ['
 }
 
 test('tags round-trip, and a short count marks a backup as partial', () => {
-  const entry = backup('2024', { stack: 'a,b&volume=x +%' });
+  const entry = backup('2024', { stack: 'a,b&volume=x +%', trigger: 'manual' });
   const summary = { files_new: 1, dirs_new: 1, total_bytes_processed: 4 };
   const snapshot = { id: '2024', time: '2024', tags: formatTags(entry).join().split(','), summary };
   assert.deepEqual(entryOf(snapshot), entry);
@@ -83,9 +83,39 @@ test('each rule keeps the newest backup of its periods', () => {
   assert.deepEqual(kept({ last: 2, yearly: 9 }), [0, 1, 5]);
 });
 
+for (const trigger of ['manual', undefined] as const) {
+  test(`a backup with the trigger ${trigger} lasts a week, and displaces no scheduled one`, () => {
+    const day = (date: string) => [
+      backup(`${date}T03:00Z`, { trigger: 'schedule' }),
+      backup(`${date}T10:00Z`, { trigger }),
+      backup(`${date}T10:01Z`, { trigger }),
+    ];
+    const entries = ['2029-12-24', '2029-12-25', '2029-12-31'].flatMap(day);
+    assert.deepEqual(expired(entries, { daily: 7, weekly: 4 }), ['2029-12-24T10:00Z']);
+    assert.deepEqual(expired(day('2029-12-31'), { last: 1, daily: 1 }), []);
+    assert.deepEqual(expired(day('2029-12-31'), { last: 1 }), ['2029-12-31T10:00Z']);
+  });
+}
+
+test('scheduled backups do not push a recent manual one out of a count', () => {
+  const later = ['2029-12-30', '2029-12-31'].map((time) => backup(time, { trigger: 'schedule' }));
+  const entries = [backup('2029-12-29', { trigger: 'manual' }), ...later];
+  assert.deepEqual(expired(entries, { last: 1 }), ['2029-12-30']);
+});
+
+test("a script's manual backups level off", () => {
+  const remaining = (intervalMs: number) => {
+    const entries = Array.from({ length: 400 }, (_, at) =>
+      backup(new Date(Date.parse('2030') - at * intervalMs).toISOString(), { trigger: 'manual' }),
+    );
+    return entries.length - expired(entries, { daily: 7 }).length;
+  };
+  assert.deepEqual([remaining(3_600_000), remaining(60_000)], [7 * 24, 200]);
+});
+
 test("a backup after an accident does not expire that night's backup", () => {
   const times = ['2029-12-31T03:00Z', '2029-12-31T10:00Z', '2029-12-31T10:05Z'];
-  const entries = times.map((time) => backup(time));
+  const entries = times.map((time) => backup(time, { trigger: 'schedule' }));
   assert.deepEqual(expired(entries, { daily: 7 }), [times[1]]);
   assert.equal(expired(entries, { last: 1 }).length, 2);
 });
