@@ -117,6 +117,8 @@ export interface SwarmNodeApi {
   systemInfo(): SystemInfo;
   /** See `AgentApi`. Empty outside a swarm. */
   claimedVolumes(): Promise<string[]>;
+  /** See `AgentApi`. Empty outside a swarm. */
+  mountingServices(volume: string): Promise<readonly string[] | undefined>;
   /** See `AgentApi`. */
   flushVolumes(): Promise<void>;
 

@@ -121,6 +121,11 @@ export class SwarmNode implements SwarmNodeApi {
     return this.#agentIfMember()?.claimedVolumes() ?? [];
   }
 
+  async mountingServices(volume: string): Promise<readonly string[] | undefined> {
+    const agent = this.#agentIfMember();
+    return agent ? agent.mountingServices(volume) : [];
+  }
+
   async flushVolumes(): Promise<void> {
     await this.agent?.flushVolumes();
   }

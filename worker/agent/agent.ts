@@ -9,7 +9,7 @@ import { GrantRenewal } from './grant-renewal.ts';
 import { grantKeyOfAll, grantOn, lacksGrant, renewGrants } from './grants.ts';
 import { LogPublisher } from './logs/log-publisher.ts';
 import { HostCondition } from './reports/host-condition.ts';
-import { claimedVolumes, neededImages } from './reports/queries.ts';
+import { claimedVolumes, mountingServices, neededImages } from './reports/queries.ts';
 import { Reporter } from './reports/reporter.ts';
 import { VolumeReporter } from './reports/volume-reporter.ts';
 import { AssignedRoutes } from './routes.ts';
@@ -200,6 +200,13 @@ export class Agent implements AgentApi {
 
   claimedVolumes(): Promise<string[]> {
     return claimedVolumes({ clock: this.#components.clock, connection: this.#sessions.connection });
+  }
+
+  mountingServices(volume: string): Promise<readonly string[] | undefined> {
+    return mountingServices(
+      { clock: this.#components.clock, connection: this.#sessions.connection },
+      volume,
+    );
   }
 
   flushVolumes(): Promise<void> {

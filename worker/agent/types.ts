@@ -53,6 +53,8 @@ export interface AgentApi {
   neededImages(keys: readonly string[], isLocalOnly: boolean): Promise<string[]>;
   /** This node's volumes that a service owns or a move uses. Rejects when no manager answers. */
   claimedVolumes(): Promise<string[]>;
+  /** The services that need this node's copy. Undefined if the leader is too old to tell. Rejects when no manager answers. */
+  mountingServices(volume: string): Promise<readonly string[] | undefined>;
   /** Waits briefly until the managers know this node's volumes as they are now. Never rejects. */
   flushVolumes(): Promise<void>;
   /** Refreshes what the node tells of itself at the next occasion. */

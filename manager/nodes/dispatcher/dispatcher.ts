@@ -10,6 +10,8 @@ import { hostOf } from '../../../common/net/ip-port.ts';
 import type {
   AssignmentsMessage,
   AssignmentsRequest,
+  ClaimedVolumesRequest,
+  ClaimedVolumesResponse,
   HeartbeatResponse,
   RemovedVolumesRequest,
   ReportSamplesRequest,
@@ -42,6 +44,7 @@ import { PeerList } from './peer-list.ts';
 import { RegistrationLimit } from './rate-limit.ts';
 import { NEXT_ATTEMPT_MS, RegistrationQueue } from './registration-queue.ts';
 import { claimedVolumes } from './reports/claimed-volumes.ts';
+import { mountingServices } from './reports/mounting-services.ts';
 import { neededImages } from './reports/needed-images.ts';
 import { type Condition, noteCondition } from './reports/node-condition.ts';
 import { nodeOf, registerNode, setNodeState } from './reports/node-records.ts';
@@ -270,9 +273,13 @@ export class Dispatcher implements Startable {
     return this.#components.store.view((tx) => neededImages(tx, keys, isLocalOnly));
   }
 
-  claimedVolumes({ nodeId }: Caller): string[] {
+  claimedVolumes({ nodeId }: Caller, { volume }: ClaimedVolumesRequest): ClaimedVolumesResponse {
     if (!this.#running) throw stoppedError();
-    return this.#components.store.view((tx) => claimedVolumes(tx, nodeId));
+    return this.#components.store.view((tx) =>
+      volume
+        ? { names: [], mountedBy: { names: mountingServices(tx, nodeId, volume) } }
+        : { names: claimedVolumes(tx, nodeId) },
+    );
   }
 
   async removedVolumes(caller: Caller, { sessionId, names }: RemovedVolumesRequest): Promise<void> {

@@ -41,9 +41,9 @@ export function dispatcherService(components: {
     neededImages: unaryHandler(async (call) => ({
       keys: dispatcher().neededImages(call.request.keys, call.request.isLocalOnly),
     })),
-    claimedVolumes: unaryHandler(async (call) => ({
-      names: dispatcher().claimedVolumes(callerOf(call)),
-    })),
+    claimedVolumes: unaryHandler(async (call) =>
+      dispatcher().claimedVolumes(callerOf(call), call.request),
+    ),
     removedVolumes: unaryHandler(async (call) => {
       await dispatcher().removedVolumes(callerOf(call), call.request);
       return {};

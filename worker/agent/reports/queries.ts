@@ -3,6 +3,10 @@ import { within } from '../../../common/async/deadline.ts';
 import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { imageKey } from '../../../common/docker/images/keys.ts';
 import { containersIn } from '../../../common/workloads/tasks/containers.ts';
+import type {
+  ClaimedVolumesRequest,
+  ClaimedVolumesResponse,
+} from '../../../proto/gen/swarm/dispatcher.ts';
 import type { Task } from '../../../proto/gen/swarm/objects.ts';
 import type { ManagerConnection } from '../session/connection.ts';
 
@@ -32,12 +36,26 @@ export async function neededImages(
 
 /** See `AgentApi.claimedVolumes`. */
 export async function claimedVolumes(components: QueryComponents): Promise<string[]> {
+  return [...(await askForClaims(components, {})).names];
+}
+
+/** See `AgentApi.mountingServices`. */
+export async function mountingServices(
+  components: QueryComponents,
+  volume: string,
+): Promise<readonly string[] | undefined> {
+  return (await askForClaims(components, { volume })).mountedBy?.names;
+}
+
+async function askForClaims(
+  components: QueryComponents,
+  request: ClaimedVolumesRequest,
+): Promise<ClaimedVolumesResponse> {
   try {
-    const { names } = await ask(components, (manager, signal) => manager.claimedVolumes(signal));
-    return [...names];
+    return await ask(components, (manager, signal) => manager.claimedVolumes(request, signal));
   } catch (error) {
     // An older leader has no claims.
-    if (isSwarmError(error, 'SWM_NOT_IMPLEMENTED')) return [];
+    if (isSwarmError(error, 'SWM_NOT_IMPLEMENTED')) return { names: [] };
     throw error;
   }
 }

@@ -3,6 +3,7 @@ import type {
   AssignmentsRequest,
   AttachNetworkRequest,
   AttachNetworkResponse,
+  ClaimedVolumesRequest,
   ClaimedVolumesResponse,
   DetachNetworkRequest,
   HeartbeatRequest,
@@ -27,7 +28,10 @@ export interface ManagerConnection {
   assignments(request: AssignmentsRequest, signal: AbortSignal): AsyncIterable<AssignmentsMessage>;
   leave(request: LeaveRequest, signal: AbortSignal): Promise<void>;
   neededImages(request: NeededImagesRequest, signal: AbortSignal): Promise<NeededImagesResponse>;
-  claimedVolumes(signal: AbortSignal): Promise<ClaimedVolumesResponse>;
+  claimedVolumes(
+    request: ClaimedVolumesRequest,
+    signal: AbortSignal,
+  ): Promise<ClaimedVolumesResponse>;
   removedVolumes(request: RemovedVolumesRequest, signal: AbortSignal): Promise<unknown>;
   reportVolumes(request: ReportVolumesRequest, signal: AbortSignal): Promise<unknown>;
   /** One call at a time. */

@@ -72,7 +72,8 @@ function connect(
     },
     neededImages: (request, signal) =>
       unary(signal, (done) => dispatcher.neededImages(request, done)),
-    claimedVolumes: (signal) => unary(signal, (done) => dispatcher.claimedVolumes({}, done)),
+    claimedVolumes: (request, signal) =>
+      unary(signal, (done) => dispatcher.claimedVolumes(request, done)),
     removedVolumes: (request, signal) =>
       unary(signal, (done) => dispatcher.removedVolumes(request, done)),
     reportVolumes: (request, signal) =>

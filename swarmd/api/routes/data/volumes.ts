@@ -1,6 +1,5 @@
-import { errorMessage, isSwarmError, SwarmError } from '../../../../common/base/errors.ts';
+import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
 import { refusePolicyLabels } from '../../../../common/data/backups/policy-labels.ts';
-import { isStale } from '../../../../common/data/volume-stamp.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../../worker/index.ts';
 import type { RouteGroup } from '../../components.ts';
@@ -16,6 +15,7 @@ import { Query } from '../../http/query.ts';
 import { rfc3339 } from '../../http/time.ts';
 import { keepsLabels } from '../../networks/prune.ts';
 import type { SwarmNodeApi } from '../../node-api.ts';
+import { freeVolume } from './free-volume.ts';
 
 export const VOLUME_FILTERS = ['dangling', 'driver', 'label', 'name'];
 
@@ -79,7 +79,7 @@ export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
   });
 
   app.delete<ByName>('/volumes/:name', async (request, reply) => {
-    await removeTaskHistory(node.engine, request.params.name);
+    await freeVolume(node, request.params.name, new Query(request).flag('force'));
     // The standby copy goes with its home, unless the managers know that the home was emptied.
     await volumes.stamps.checkFiles(request.params.name);
     await node.flushVolumes();
@@ -130,20 +130,4 @@ function matches(filters: Filters, volume: VolumeInfo, dangling: boolean): boole
     filters.labels('label', volume.labels) &&
     (filters.boolean('dangling') ?? dangling) === dangling
   );
-}
-
-/** The exited tasks of a service that runs elsewhere now would keep its stale copy in use indefinitely. */
-async function removeTaskHistory(engine: SwarmNodeApi['engine'], volume: string): Promise<void> {
-  const stamp = engine.volumes.stampOf(volume);
-  if (!stamp || !isStale(stamp)) return;
-  const users = engine.volumes.users(volume);
-  const exited = engine
-    .list()
-    .filter(({ id, state, taskId }) => taskId && state.status === 'exited' && users.includes(id));
-  if (exited.length < users.length) return;
-  for (const { id } of exited) {
-    await engine.remove(id, { force: false, volumes: false }).catch((error: unknown) => {
-      if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
-    });
-  }
 }

@@ -111,6 +111,10 @@ export class FakeNode implements SwarmNodeApi {
 
   async flushVolumes(): Promise<void> {}
 
+  async mountingServices(): Promise<readonly string[] | undefined> {
+    return [];
+  }
+
   async claimedVolumes(): Promise<string[]> {
     return [];
   }

@@ -40,9 +40,9 @@ export function directConnection(
       line(signal);
       return { keys: dispatcher().neededImages(keys, isLocalOnly) };
     },
-    async claimedVolumes(signal) {
+    async claimedVolumes(request, signal) {
       line(signal);
-      return { names: dispatcher().claimedVolumes(caller) };
+      return dispatcher().claimedVolumes(caller, request);
     },
     async removedVolumes(request, signal) {
       line(signal);
