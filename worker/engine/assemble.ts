@@ -141,11 +141,12 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { dir: join(stateDir, 'volumes') },
   );
   // On the volumes' filesystem, under a name that no volume can have.
-  const staging = new Staging(components, { dir: join(stateDir, 'volumes', '.staging') });
+  const staging = new Staging(base, { dir: join(stateDir, 'volumes', '.staging') });
   const restic = new Restic(components, {
     dir: join(stateDir, 'restic'),
     proxy: init.registries?.proxy,
   });
+  reclaimer.register('backup-cache', () => restic.evictCache());
   const files = new InjectedFiles({ secretsDir: join(runDir, 'secrets'), containersDir });
   const attachments = new SwarmAttachments({ table });
   const sandboxes = new Sandboxes({ ...base, attachments }, { dir: containersDir });

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { waitFor } from '../../../common/async/abort.ts';
+import { unlessAborted, waitFor } from '../../../common/async/abort.ts';
 import { RACY_MS } from '../../../worker/engine/data/transfer/send/file-stamp.ts';
 import { DEADLINE_MS, eventually } from '../../support/eventually.ts';
 import { CopyPair, checkRandomEdits } from '../../unit/worker/engine/data/snapshot/copy-pair.ts';
@@ -115,6 +115,45 @@ diskTest('a volume that outgrows the disk meanwhile ends the snapshot', SMALL, a
   assert.deepEqual([storedSnapshots(lab), isFrozen(lab.engine, 'db')], [[], false]);
   await shell(lab.engine, 'db', 'test -e /data/after');
   await write('more', 25);
+});
+
+diskTest("a backup gets the space of the standby copy's snapshot", SMALL, async () => {
+  await write('big', 32);
+  await snapshot();
+  await snapshot({ purpose: 'backup', action: () => assert.rejects(snapshot(), /postponed/) });
+  await Promise.all([snapshot().catch(() => {}), snapshot({ purpose: 'backup' })]);
+  await snapshot();
+});
+
+diskTest('backups whose snapshots do not fit together take turns', SMALL, async () => {
+  const names = ['a', 'b', 'c'];
+  for (const name of names) {
+    await runTask(lab.engine, `db-${name}`, [`data-${name}:/data`]);
+    await shell(lab.engine, `db-${name}`, dd('big', 16));
+  }
+  for (const name of names) await take(lab.engine, [`data-${name}`]);
+  await Promise.all(names.map((name) => take(lab.engine, [`data-${name}`], { purpose: 'backup' })));
+});
+
+diskTest('an import cancels an update of the standby copy for its space', SMALL, async () => {
+  await write('big', 32);
+  const tar = execFileSync('tar', ['-cC', join(volumesDir(lab), 'data/_data'), '.'], {
+    maxBuffer: 64 * MIB,
+  });
+  async function* input() {
+    for (let at = 0; at < tar.length; at += MIB / 16) yield tar.subarray(at, at + MIB / 16);
+  }
+  const { backups } = lab.engine.volumeTransfers;
+  const [ref, { signal }] = [{ id: 'import', volume: 'copy', force: false }, new AbortController()];
+  let imported: Promise<void> | undefined;
+  const action = (_: unknown, stop: AbortSignal) => {
+    imported = backups.unpack(ref, false, { input: input(), signal });
+    return unlessAborted(imported, stop);
+  };
+  await assert.rejects(snapshot({ action }), /postponed/);
+  await imported;
+  await backups.replace(ref, signal);
+  assert.equal(statSync(join(volumesDir(lab), 'copy/_data/big')).size, 32 * MIB);
 });
 
 diskTest('a full disk evicts all snapshots, also one in use', SMALL, async () => {

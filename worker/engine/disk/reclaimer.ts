@@ -13,8 +13,11 @@ export const REPRODUCIBLE = [
   'pulled-images',
 ] as const;
 
+/** For an operation that would fail otherwise. The leader repeats a cancelled update of a standby copy. */
+const EXPENDABLE = [...REPRODUCIBLE, 'standby-updates'] as const;
+
 /** Logs cannot be made again, so they go only after a write has failed. */
-const ALL_KINDS = [...REPRODUCIBLE, 'kept-logs'] as const;
+const ALL_KINDS = [...EXPENDABLE, 'kept-logs'] as const;
 
 export type EvictableKind = (typeof ALL_KINDS)[number];
 
@@ -27,7 +30,7 @@ export type Evict = (isEnough: () => Promise<boolean>) => Promise<boolean>;
 export interface ReclaimOptions {
   /** On the filesystem that needs space; by default the state directory. */
   readonly dir?: string;
-  /** By default, all that is reproducible. */
+  /** By default, all but logs. */
   readonly kinds?: readonly EvictableKind[];
 }
 
@@ -50,7 +53,7 @@ export class Reclaimer {
   /** Evicts until the disk `suffices`. Resolves with whether anything was removed. */
   async reclaim(
     suffices: (disk: StatsFs) => boolean,
-    { dir = this.#dir, kinds = REPRODUCIBLE }: ReclaimOptions = {},
+    { dir = this.#dir, kinds = EXPENDABLE }: ReclaimOptions = {},
   ): Promise<boolean> {
     const isEnough = async () => suffices(await statfs(dir));
     let hasRemoved = false;
@@ -75,7 +78,7 @@ export class Reclaimer {
 
   /** For work of unknown size: repeats it after a full disk, as long as something can be evicted. */
   async retrying<T>(action: () => Promise<T>, dir: string = this.#dir): Promise<T> {
-    const stages: (readonly EvictableKind[])[] = [REPRODUCIBLE, ALL_KINDS];
+    const stages: (readonly EvictableKind[])[] = [EXPENDABLE, ALL_KINDS];
     const makeSpace = async (): Promise<boolean> => {
       const kinds = stages.shift();
       if (!kinds) return false;

@@ -2,6 +2,7 @@ import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { type ErrorCode, SwarmError } from '../../../../common/base/errors.ts';
 import { redactSecrets } from '../../../../common/data/backups/redact.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
+import { SPACE_HINT } from '../transfer/space.ts';
 import type { RepositoryAccess } from './access.ts';
 
 interface Description {
@@ -42,7 +43,11 @@ const FAILURES = {
     summary: 'the server keeps reporting a temporary error',
     hint: "Retry later, or see the server's log or status page.",
   },
-  diskFull: { code: 'SWM_RESOURCE_EXHAUSTED', summary: "the node's disk is full" },
+  diskFull: {
+    code: 'SWM_RESOURCE_EXHAUSTED',
+    summary: "the node's disk is full",
+    hint: SPACE_HINT,
+  },
   hostKey: {
     code: 'SWM_FAILED_PRECONDITION',
     summary: "the server's host key is not in the target's known_hosts",

@@ -34,6 +34,10 @@ export class Restic implements Startable {
     await this.#runner?.stop();
   }
 
+  async evictCache(): Promise<boolean> {
+    return (await this.#runner?.evictCache()) ?? false;
+  }
+
   async open(target: RepositoryAccess, kind: RepositoryKind): Promise<Repository> {
     const { Repository } = await import('./repository.ts');
     return new Repository(await this.#load(), kind === 'cluster' ? clusterAccess(target) : target);

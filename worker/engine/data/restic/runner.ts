@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { closeSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, stat, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, stat, symlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
@@ -66,6 +66,19 @@ export class ResticRunner {
   async stop(): Promise<void> {
     this.#stopped.abort(new SwarmError('SWM_UNAVAILABLE', 'the daemon is stopping'));
     await Promise.allSettled(this.#running);
+  }
+
+  /** Resolves with whether there was a cache that no process was using. */
+  async evictCache(): Promise<boolean> {
+    if (this.#running.size > 0) return false;
+    // Renamed first, so that a process that starts now gets a new one.
+    const evicted = join(this.#init.dir, `evicted-${randomUUID()}`);
+    const existed = await rename(join(this.#init.dir, 'cache'), evicted).then(
+      () => true,
+      () => false,
+    );
+    await rm(evicted, { recursive: true, force: true });
+    return existed;
   }
 
   /** Resolves with restic's warnings. */

@@ -1,5 +1,4 @@
-import { open, statfs, utimes } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open, utimes } from 'node:fs/promises';
 import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import { onAbort } from '../../../../common/async/abort.ts';
 import { failedPrecondition, SwarmError } from '../../../../common/base/errors.ts';
@@ -11,9 +10,8 @@ import type { Volumes } from '../../volume/volumes.ts';
 import type { StagedCopy } from '../install.ts';
 import { checkInstallable, hasFiles, install, whileAllUnused } from '../install.ts';
 import { readProvenance, writeProvenance } from '../transfer/provenance.ts';
-import { checkSpace } from '../transfer/space.ts';
+import { NO_GROWTH } from '../transfer/space.ts';
 import { type Staging, transferKey } from '../transfer/staging.ts';
-import type { TreeSize } from '../transfer/tree-summary.ts';
 import type { CatalogEntry } from './catalog.ts';
 import { BACKUP_NAMES, takeManifest } from './manifest.ts';
 import { GroupProgress, sumOf } from './progress.ts';
@@ -112,23 +110,28 @@ export class StagedRestore {
       ids: members.map(({ backupId }) => backupId),
     });
     const backups = members.map((member) => backupOf(member, catalog));
-    await this.#checkSpace({
-      bytes: sumOf(backups, 'diskBytes'),
-      files: sumOf(backups, 'entries'),
-    });
+    const bytes = sumOf(backups, 'diskBytes');
+    await this.#staging.disk.require('the restore', { bytes, files: sumOf(backups, 'entries') });
     const stop = new AbortController();
     const forget = onAbort(signal, () => stop.abort(signal.reason));
+    let check: Promise<void> | undefined;
     const progress = new GroupProgress(backups, (total) => {
       onProgress(total);
-      // Services write to the same disk, and restic fills small holes.
-      this.#checkSpace({ bytes: 0, files: 0 }).catch((error: unknown) => stop.abort(error));
+      if (check) return;
+      check = this.#recheckSpace(bytes - Math.min(bytes, total.bytes))
+        .catch((error: unknown) => stop.abort(error))
+        .finally(() => {
+          check = undefined;
+        });
     });
     try {
       for (const [at, member] of members.entries())
-        await this.#download(repository, member, backups[at]?.version?.lineage, {
-          signal: stop.signal,
-          onProgress: progress.of(at),
-        });
+        await this.#staging.disk.retrying(() =>
+          this.#download(repository, member, backups[at]?.version?.lineage, {
+            signal: stop.signal,
+            onProgress: progress.of(at),
+          }),
+        );
     } finally {
       forget();
     }
@@ -165,8 +168,11 @@ export class StagedRestore {
     return { ...member, labels: own?.labels ?? labels, source: { kind: 'backup', lineage } };
   }
 
-  async #checkSpace(growth: TreeSize): Promise<void> {
-    checkSpace(await statfs(dirname(this.#staging.dir)), 'the restore', growth);
+  /** Services and snapshots write to the same disk, and restic fills small holes. */
+  async #recheckSpace(remainingBytes: number): Promise<void> {
+    const { disk } = this.#staging;
+    await disk.expect({ bytes: remainingBytes, files: 0 }, ['snapshots', 'standby-updates']);
+    await disk.require('the restore', NO_GROWTH);
   }
 
   /** The members that are not installed. */

@@ -1,4 +1,5 @@
 import { unlessAborted } from '../../../../common/async/abort.ts';
+import { Mutex } from '../../../../common/async/semaphore.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { errorCode } from '../../../../common/base/system-errors.ts';
@@ -13,16 +14,23 @@ import type {
 import { thawCgroup } from '../../../runtime/system/cgroup.ts';
 import { checkActive } from '../../volume/stamp-rules.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
+import { lacksSpace } from './disk-space.ts';
 import { runAfter } from './hooks.ts';
 import { Journal } from './journal.ts';
-import { SnapshotStore, type SnapshotStoreComponents, temporaryKey } from './store.ts';
+import {
+  type SnapshotJob,
+  type SnapshotPurpose,
+  SnapshotStore,
+  type SnapshotStoreComponents,
+  temporaryKey,
+} from './store.ts';
 import { type TakeComponents, takeSnapshot } from './take.ts';
 
 /** After these the copy is a valid start for the next attempt. Any other error may be the copy's fault. */
 const HARMLESS_ERRORS = ['SWM_CONFLICT', 'SWM_FAILED_PRECONDITION'];
 
-/** A `standby` snapshot is kept, so that the next is incremental. A `backup` has a temporary one. */
-export type SnapshotPurpose = 'standby' | 'backup';
+/** One for each thing that can give way, and some for collisions with other snapshots. */
+const SPACE_ATTEMPTS = 10;
 
 /** `dirOf` gives the parent of a volume's `_data`, which does not change until the action ends. */
 export type SnapshotAction<T> = (
@@ -37,6 +45,8 @@ type Parts = TakeComponents & SnapshotStoreComponents;
 export class VolumeSnapshots implements Startable {
   readonly #parts: Parts;
   readonly #store: SnapshotStore;
+  /** Backups whose snapshots do not fit together run one at a time. */
+  readonly #retryingBackup = new Mutex();
   /** By volume: the end of the hooks that are running. */
   readonly #hooks = new Map<string, Promise<unknown>>();
 
@@ -93,8 +103,8 @@ export class VolumeSnapshots implements Startable {
       options.onProgress,
     );
     const onProgress = monotonic(report);
+    let result: SnapshotResult | undefined;
     const run = async (signal: AbortSignal): Promise<T> => {
-      let result: SnapshotResult | undefined;
       let isKept = purpose === 'standby';
       try {
         for (const name of names) await this.#requirePresent(name);
@@ -109,12 +119,39 @@ export class VolumeSnapshots implements Startable {
         if (!isKept) await this.#remove(keys);
       }
     };
-    return store.use(keys, options.signal, run).finally(stop);
+    const job = { purpose, volumes: names };
+    const attempt = () => store.use(keys, options.signal, run, job);
+    return this.#withSpace(job, options.signal, attempt, () => result !== undefined).finally(stop);
   }
 
   /** Cancels and removes the `standby` snapshots of `volumes`; by default, all snapshots. */
   async discard(volumes: readonly string[] = this.#store.keys()): Promise<void> {
     for (const volume of volumes) await this.#store.discard(volume);
+  }
+
+  /** Repeats `attempt` while the snapshot lacks disk space, and something can give way. */
+  async #withSpace<T>(
+    job: SnapshotJob,
+    signal: AbortSignal,
+    attempt: () => Promise<T>,
+    isTaken: () => boolean,
+  ): Promise<T> {
+    let release: (() => void) | undefined;
+    try {
+      for (let count = 1; ; count++) {
+        try {
+          return await attempt();
+        } catch (error) {
+          if (isTaken() || !lacksSpace(error) || count === SPACE_ATTEMPTS) throw error;
+          // The snapshot that it collided with may be gone already.
+          const getsTurn = job.purpose === 'backup' && !release;
+          if (getsTurn) release = await this.#retryingBackup.acquire(signal);
+          if (!(await this.#store.makeSpace(job, signal)) && !getsTurn) throw error;
+        }
+      }
+    } finally {
+      release?.();
+    }
   }
 
   async #take(

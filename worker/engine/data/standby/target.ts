@@ -1,25 +1,21 @@
-import { statfs } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { invalid } from '../../../../common/base/errors.ts';
-import { errorCode } from '../../../../common/base/system-errors.ts';
 import type { SnapshotSource } from '../../../../common/data/backups/snapshot.ts';
 import { isShrinking } from '../../../../common/data/lineage.ts';
 import { machineFiles } from '../../../../common/system/storage/files.ts';
 import type { KeptCopy_Reason } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
 import { checkSuccessor, standbyReason } from '../install-rules.ts';
+import { lacksSpace } from '../snapshot/disk-space.ts';
 import { interrupted } from '../transfer/frames.ts';
 import { sendIndex } from '../transfer/send-index.ts';
-import { BACKGROUND_HEADROOM, checkSpace } from '../transfer/space.ts';
+import { BACKGROUND_HEADROOM, NO_GROWTH } from '../transfer/space.ts';
 import { dataPath } from '../transfer/staged-index.ts';
 import type { Streaming } from '../transfer/transfers.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import { checkOffered, type OfferedVolume, type StandbyRecord } from './catalog.ts';
 import { completePromotions, type PromoteComponents } from './promote.ts';
 import { stagingKey } from './store.ts';
-
-const DISK_FULL = ['SWM_RESOURCE_EXHAUSTED', 'ENOSPC', 'EDQUOT'];
-const NOTHING: TreeSize = { bytes: 0, files: 0 };
 
 export interface SyncRef {
   /** Of this attempt. */
@@ -93,7 +89,7 @@ export class StandbyTarget {
           throw invalid(`the snapshot of volume ${name} is not of the requested data`);
         update.offer = offer;
         this.#judge(update, offer);
-        if (isUnchanged(update)) update.growth = NOTHING;
+        if (isUnchanged(update)) update.growth = NO_GROWTH;
         else needed.push(await this.#estimate(offer, update.base, stop));
       }
       if (sync.mayDefer && this.#defers(updates)) return 'deferred';
@@ -115,7 +111,8 @@ export class StandbyTarget {
       const update = this.#update(ref);
       update.growth = undefined;
       const pass = { ...this.#pathsOf(ref), volume: ref.volume };
-      update.growth = await this.#components.run('receiveStandby', pass, { ...io, signal });
+      const input = this.#components.staging.disk.receiving(io.input, BACKGROUND_HEADROOM);
+      update.growth = await this.#components.run('receiveStandby', pass, { ...io, input, signal });
     });
   }
 
@@ -194,7 +191,7 @@ export class StandbyTarget {
       await store.replay(record, signal);
       return record;
     } catch (err) {
-      if (signal.aborted || DISK_FULL.includes(errorCode(err))) throw err;
+      if (signal.aborted || lacksSpace(err)) throw err;
       logger.warn({ volume: record.name, err }, 'replacing a damaged standby copy');
       return undefined;
     }
@@ -209,7 +206,7 @@ export class StandbyTarget {
     const isResumed = !base && (await machineFiles.exists(dir));
     const present = isResumed
       ? await this.#components.run('summarize', { dir }, { signal })
-      : (base ?? NOTHING);
+      : (base ?? NO_GROWTH);
     return {
       // New data is in both the journal and the copy for a moment.
       bytes: Math.max(0, offer.bytes - present.bytes) * (base ? 2 : 1),
@@ -225,9 +222,7 @@ export class StandbyTarget {
     const sum = (key: keyof TreeSize) => sizes.reduce((total, size) => total + size[key], 0);
     const growth = { bytes: sum('bytes'), files: sum('files') };
     if (growth.bytes + growth.files === 0) return;
-    const disk = await statfs(dirname(this.#components.staging.dir));
-    checkSpace(
-      disk,
+    await this.#components.staging.disk.require(
       `the standby copy of ${namesOf(sync).join(', ')}${updates.some(({ keeps }) => keeps !== undefined) ? ' beside the previous one, which must be kept' : ''}`,
       growth,
       BACKGROUND_HEADROOM,
@@ -258,7 +253,7 @@ export class StandbyTarget {
         return await action(updates, stop);
       } catch (error) {
         // A first copy resumes, unless it fills the disk.
-        const isFull = DISK_FULL.includes(errorCode(error));
+        const isFull = lacksSpace(error);
         for (const { base, source } of updates) {
           if (base || isFull) await staging.discard(stagingKey(source.name));
         }

@@ -70,7 +70,8 @@ export class VolumeBackups {
       try {
         await this.#staging.create(key);
         const args = { dir: dataPath(staging), replaced };
-        const labels = await runOperation('unpack', args, { ...io, signal });
+        const input = io.input && this.#staging.disk.receiving(io.input);
+        const labels = await runOperation('unpack', args, { ...io, input, signal });
         await writeProvenance(staging, { labels, transfers: [ref.id] });
       } catch (error) {
         await this.#staging.discard(key);

@@ -5,6 +5,12 @@ import type { TreeSize } from './tree-summary.ts';
 
 const MIB = 1024 * 1024;
 
+export const NO_GROWTH: TreeSize = { bytes: 0, files: 0 };
+
+/** Caches are already evicted when this is shown, so it names what only a person may remove. */
+export const SPACE_HINT =
+  'Remove old copies of volumes with "swarmctl volume kept --remove", or enlarge the disk. "swarmctl --cluster system df" shows what uses it.';
+
 export type DiskStats = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize' | 'ffree' | 'files'>;
 
 /** What stays free: `share` of a filesystem, up to `max`. */
@@ -18,14 +24,14 @@ export interface Headroom {
 const TRANSFER_HEADROOM: Headroom = {
   share: 1 / 20,
   max: { bytes: 256 * MIB, files: 0 },
-  hint: 'Free disk space there, or choose another node.',
+  hint: SPACE_HINT,
 };
 
 /** For snapshots and standby copies, which grow unattended beside live volumes. */
 export const BACKGROUND_HEADROOM: Headroom = {
   share: 1 / 10,
   max: { bytes: 4096 * MIB, files: 50_000 },
-  hint: 'Free disk space on the node.',
+  hint: SPACE_HINT,
 };
 
 interface Resource {
@@ -53,6 +59,12 @@ export function checkSpace(
   }
 }
 
+export function fits(disk: DiskStats, growth: TreeSize): boolean {
+  return resourcesOf(disk, TRANSFER_HEADROOM).every(
+    ({ free, key, reserved }) => free - growth[key] >= reserved,
+  );
+}
+
 /** A filesystem that does not count inodes reports a total of 0, and so needs no headroom. */
 export function resourcesOf(
   { bavail, blocks, bsize, ffree, files }: DiskStats,
@@ -73,17 +85,18 @@ export function resourcesOf(
   ];
 }
 
-/** Passes `input` on, and calls `check` once per MiB: other writers share the disk. */
+/** Passes `input` on, and calls `check` once per `everyBytes`: other writers share the disk. */
 export async function* checkingSpace(
   input: AsyncIterable<Buffer>,
-  check: () => void,
+  check: () => unknown,
+  everyBytes: number = MIB,
 ): AsyncGenerator<Buffer> {
   let unchecked = 0;
   for await (const chunk of input) {
     unchecked += chunk.length;
-    if (unchecked >= MIB) {
+    if (unchecked >= everyBytes) {
       unchecked = 0;
-      check();
+      await check();
     }
     yield chunk;
   }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { onAbort } from '../../../../common/async/abort.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
 import type { Startable } from '../../../../common/async/startable.ts';
@@ -9,9 +9,11 @@ import { ignoreMissing } from '../../../../common/base/system-errors.ts';
 import { TRANSFER_LIMITS } from '../../../../common/limits/engine.ts';
 import type { Logger } from '../../../../common/log/logger.ts';
 import { HeldFile, unlessMissing } from '../../../runtime/system/held-file.ts';
+import type { Reclaimer } from '../../disk/reclaimer.ts';
 import { removeTree } from '../../files/tree/remove-tree.ts';
 import { interrupted } from './frames.ts';
 import { dataPath } from './staged-index.ts';
+import { VolumeDisk } from './volume-disk.ts';
 
 const COLLECT_INTERVAL_MS = 3_600_000;
 /** Other directories are garbage. */
@@ -23,17 +25,20 @@ export const transferKey = (transferId: string): string =>
 export interface StagingComponents {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly reclaimer: Reclaimer;
 }
 
 /** The directories in which incoming volumes are assembled, and their garbage collection. */
 export class Staging implements Startable {
   readonly dir: string;
+  readonly disk: VolumeDisk;
   readonly #clock: Clock;
   readonly #collector: TriggerLoop;
   readonly #running = new Map<string, { stop: AbortController; ended: Promise<unknown> }>();
 
-  constructor({ clock, logger }: StagingComponents, init: { dir: string }) {
+  constructor({ clock, logger, reclaimer }: StagingComponents, init: { dir: string }) {
     this.dir = init.dir;
+    this.disk = new VolumeDisk({ reclaimer }, { dir: dirname(init.dir) });
     this.#clock = clock;
     this.#collector = new TriggerLoop(
       { clock },

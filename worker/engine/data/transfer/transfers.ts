@@ -1,4 +1,4 @@
-import { rm, stat, statfs } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { conflict, SwarmError } from '../../../../common/base/errors.ts';
@@ -17,7 +17,6 @@ import { EpochFence } from './epoch-fence.ts';
 import { interrupted } from './frames.ts';
 import { type Provenance, provenancePath, readProvenance, writeProvenance } from './provenance.ts';
 import { sendIndex } from './send-index.ts';
-import { checkSpace } from './space.ts';
 import { dataPath, indexPath } from './staged-index.ts';
 import { type Staging, transferKey } from './staging.ts';
 import { type OperationIo, runOperation } from './transfer-process.ts';
@@ -144,10 +143,12 @@ export class VolumeTransfers {
     const staged = (await machineFiles.exists(dir))
       ? await runOperation('summarize', { dir }, { signal })
       : seed;
-    checkSpace(await statfs(dirname(this.#staging.dir)), `volume ${ref.volume}`, {
+    await this.#staging.disk.require(`volume ${ref.volume}`, {
       bytes: offer.bytes - (staged?.bytes ?? 0),
       files: offer.files - (staged?.files ?? 0),
     });
+    // Each file of the standby copy that has changed is copied whole.
+    if (seed) await this.#staging.disk.expect(offer);
   }
 
   /** On the source: the ID of the data that a stamped move sends. */
@@ -174,7 +175,7 @@ export class VolumeTransfers {
       const { isFinal, origin, sourceSize } = await runOperation(
         'receive',
         { staging },
-        { ...io, signal },
+        { ...io, input: this.#staging.disk.receiving(io.input), signal },
       );
       if (isFinal) await writeProvenance(staging, { ...origin, sourceSize });
     });

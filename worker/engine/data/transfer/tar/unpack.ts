@@ -31,6 +31,7 @@ import {
   xattrsOf,
 } from '../../../files/tree/entry.ts';
 import { writeAll, writeSparse } from '../blocks.ts';
+import { SPACE_HINT } from '../space.ts';
 import { TreeWriter } from '../tree-writer.ts';
 import { aclFromText } from './acl-text.ts';
 
@@ -136,10 +137,9 @@ function explained(path: string, error: unknown): unknown {
     ENOSPC: 'not enough disk space',
   };
   const message = `cannot restore ${quoted(path)}: ${reasons[code] ?? errorMessage(error)}`;
-  return new SwarmError(
-    code === 'ENOSPC' ? 'SWM_RESOURCE_EXHAUSTED' : 'SWM_INVALID_ARGUMENT',
-    message,
-  );
+  return code === 'ENOSPC'
+    ? new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { hint: SPACE_HINT })
+    : new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
 function labelsOf(comment: string): Record<string, string> {

@@ -26,6 +26,7 @@ import {
 import { Restic } from '../../../../../../worker/engine/data/restic/restic.ts';
 import { Staging } from '../../../../../../worker/engine/data/transfer/staging.ts';
 import { summarize } from '../../../../../../worker/engine/data/transfer/tree-summary.ts';
+import { Reclaimer } from '../../../../../../worker/engine/disk/reclaimer.ts';
 import { Volumes, type VolumesComponents } from '../../../../../../worker/engine/volume/volumes.ts';
 import type { BackupServer } from '../../../../../support/backup-servers.ts';
 import { onEnd, tempDir } from '../../../../../support/cleanup.ts';
@@ -100,7 +101,10 @@ export async function rig(t: TestContext, init: { dir?: string; clock?: Clock } 
   const volumes = new Volumes(components as unknown as VolumesComponents, {
     dir: join(dir, 'volumes'),
   });
-  const staging = new Staging(components, { dir: join(dir, 'volumes/.staging') });
+  const staging = new Staging(
+    { ...components, reclaimer: new Reclaimer(components, { dir }) },
+    { dir: join(dir, 'volumes/.staging') },
+  );
   const restic = new Restic(components, { dir: join(dir, 'restic'), searchPath: SEARCH_PATH });
   await Promise.all([volumes.load(), staging.start()]);
   onEnd(t, () => Promise.all([restic.stop(), staging.stop()]));

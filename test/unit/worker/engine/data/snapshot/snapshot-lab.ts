@@ -5,7 +5,7 @@ import type {
   SnapshotRequest,
   SnapshotResult,
 } from '../../../../../../common/data/backups/snapshot.ts';
-import type { SnapshotPurpose } from '../../../../../../worker/engine/data/snapshot/snapshots.ts';
+import type { SnapshotPurpose } from '../../../../../../worker/engine/data/snapshot/store.ts';
 import { dataPath } from '../../../../../../worker/engine/data/transfer/staged-index.ts';
 import type { ContainerCreateBody, Engine } from '../../../../../../worker/engine/index.ts';
 import {

@@ -15,6 +15,7 @@ import { VolumeStandbys } from '../../../../../../worker/engine/data/standby/sta
 import { Staging } from '../../../../../../worker/engine/data/transfer/staging.ts';
 import type { RunOperation } from '../../../../../../worker/engine/data/transfer/transfer-process.ts';
 import { VolumeTransfers } from '../../../../../../worker/engine/data/transfer/transfers.ts';
+import { Reclaimer } from '../../../../../../worker/engine/disk/reclaimer.ts';
 import { Volumes, type VolumesComponents } from '../../../../../../worker/engine/volume/volumes.ts';
 import { idleSnapshots, runInProcess } from './doubles.ts';
 import { type Cleanup, scratch } from './trees.ts';
@@ -50,7 +51,10 @@ export async function volumeNode(
     users: () => [],
   };
   const volumes = new Volumes(components as unknown as VolumesComponents, { dir });
-  const staging: Staging = new Staging({ clock, logger }, { dir: join(dir, '.staging') });
+  const staging: Staging = new Staging(
+    { clock, logger, reclaimer: new Reclaimer({ logger }, { dir }) },
+    { dir: join(dir, '.staging') },
+  );
   const standbys = new VolumeStandbys(
     {
       logger,

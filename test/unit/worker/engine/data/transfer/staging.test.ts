@@ -4,9 +4,15 @@ import { test } from 'node:test';
 import { pino } from 'pino';
 import { systemClock } from '../../../../../../common/async/clock.ts';
 import { Staging, transferKey } from '../../../../../../worker/engine/data/transfer/staging.ts';
+import { Reclaimer } from '../../../../../../worker/engine/disk/reclaimer.ts';
 import { scratch } from './trees.ts';
 
-const components = { clock: systemClock, logger: pino({ level: 'silent' }) };
+const logger = pino({ level: 'silent' });
+const components = {
+  clock: systemClock,
+  logger,
+  reclaimer: new Reclaimer({ logger }, { dir: '/' }),
+};
 
 test('a restart keeps recent staged data, and collects abandoned data', async (t) => {
   const staging = new Staging(components, { dir: scratch(t) });
