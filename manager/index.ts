@@ -84,10 +84,11 @@ export {
 export { recoveryStatus } from './data/recovery/status.ts';
 export { type UsedImage, usedImages } from './data/recovery/used-images.ts';
 export type {
-  Discarded,
+  DiscardRequest,
   KeepRequest,
   Promotion,
   StandbyCopier,
+  StandbyRef,
   StandbySync,
   StoredStandby,
   SyncResult,

@@ -2,6 +2,7 @@
 
 import { errorMessage } from '../../../common/base/errors.ts';
 import { dataVersionOf } from '../../../common/data/lineage.ts';
+import type { DiscardReason } from '../../../common/data/standby-discard.ts';
 import { mayShrink } from '../../model/volumes/copies/lineage.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
 import { hasReported, homeOf, succeeds } from '../../model/volumes/copies/standby-home.ts';
@@ -9,7 +10,7 @@ import { stampOf } from '../../model/volumes/copy-state.ts';
 import { isActive } from '../../model/volumes/moves.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { callCopier, type JobContext } from './components.ts';
-import type { Discarded, StoredStandby } from './copier.ts';
+import type { StoredStandby } from './copier.ts';
 import { isGroupLost } from './group.ts';
 import { listAfterKeeping, mustKeep } from './keep.ts';
 import { removePlacement, takenAtMs } from './status.ts';
@@ -56,17 +57,28 @@ export async function cleanUp(context: JobContext, volume: string): Promise<bool
 
 async function remove(context: JobContext, volume: string, leftover: Leftover): Promise<boolean> {
   const { nodeId, what } = leftover;
-  const stored =
-    what === 'standby' && (await listAfterKeeping(context, nodeId, [volume])).get(volume);
-  // Unlike a view, an update fails on a former leader.
-  const reason = stored
-    ? await context.store.update((tx) => reasonToDiscard(tx, nodeId, stored))
-    : {};
-  if (!reason) return false;
-  await callCopier(context, (copier, signal) =>
-    copier.discard({ nodeId, volumes: [volume], ...reason }, what, signal),
-  );
+  if (what === 'snapshot')
+    await callCopier(context, (copier, signal) =>
+      copier.discardSnapshots({ nodeId, volumes: [volume] }, signal),
+    );
+  else if (!(await discardCopy(context, nodeId, volume))) return false;
   await context.store.update((tx) => forget(tx, volume, leftover));
+  return true;
+}
+
+/** Returns false if the node's standby copy has to stay. */
+export async function discardCopy(
+  context: JobContext,
+  nodeId: string,
+  volume: string,
+): Promise<boolean> {
+  const stored = (await listAfterKeeping(context, nodeId, [volume])).get(volume);
+  // Unlike a view, an update fails on a former leader.
+  const reason: DiscardReason | undefined = stored
+    ? await context.store.update((tx) => reasonToDiscard(tx, nodeId, stored))
+    : { kind: 'incomplete' };
+  if (!reason) return false;
+  await callCopier(context, (copier, signal) => copier.discard({ nodeId, volume, reason }, signal));
   return true;
 }
 
@@ -75,16 +87,20 @@ function reasonToDiscard(
   tx: ReadTx,
   nodeId: string,
   stored: StoredStandby,
-): Pick<Discarded, 'successor'> | undefined {
+): DiscardReason | undefined {
   if (mustKeep(tx, nodeId, stored)) return undefined;
   const { placements = [], copy } = standbyOf(tx, stored.volume) ?? {};
-  if (placements.some((one) => one.nodeId === nodeId && one.isReleased)) return {};
+  if (placements.some((one) => one.nodeId === nodeId && one.isReleased))
+    return { kind: 'released', snapshotId: stored.snapshotId };
   const { state, claim } = homeOf(tx, stored.volume);
   const stamp = claim && stampOf(claim);
   if (state !== 'healthy' || !stamp || isGroupLost(tx, stored.volume) || !succeeds(claim, stored))
     return undefined;
   if (nodeId !== claim.nodeId && takenAtMs(copy) <= stored.takenAtMs) return undefined;
-  return { successor: { ...dataVersionOf(stamp), mayShrink: mayShrink(tx, stored.volume) } };
+  return {
+    kind: 'superseded',
+    successor: { ...dataVersionOf(stamp), mayShrink: mayShrink(tx, stored.volume) },
+  };
 }
 
 function forget(tx: WriteTx, volume: string, { nodeId, what }: Leftover): void {

@@ -2,18 +2,19 @@ import type {
   JobOptions,
   SnapshotRequest,
   SnapshotResult,
-  SnapshotSource,
 } from '../../../common/data/backups/snapshot.ts';
 import type { CopyVersion } from '../../../common/data/lineage.ts';
+import type { DiscardReason } from '../../../common/data/standby-discard.ts';
 
 export interface StandbyRef {
   readonly nodeId: string;
   readonly volumes: readonly string[];
 }
 
-export interface Discarded extends StandbyRef {
-  /** What has taken their place. The node keeps a copy as a volume unless this contains it. Absent if a user gave them up. */
-  readonly successor?: (CopyVersion & Pick<SnapshotSource, 'mayShrink'>) | undefined;
+export interface DiscardRequest {
+  readonly nodeId: string;
+  readonly volume: string;
+  readonly reason: DiscardReason;
 }
 
 export interface StandbySync {
@@ -70,6 +71,8 @@ export interface StandbyCopier {
   inspect(nodeId: string, volume: string, signal: AbortSignal): Promise<CopyVersion | undefined>;
   /** Turns the copy into the volume `NAME.replaced-ID`. Does nothing if it is gone, or of another snapshot. */
   keep(request: KeepRequest, signal: AbortSignal): Promise<void>;
-  /** Removes standby copies, or the source's snapshots from which they are updated. */
-  discard(ref: Discarded, what: 'standby' | 'snapshot', signal: AbortSignal): Promise<void>;
+  /** Removes a standby copy. Rejects with SWM_CONFLICT if a late update has outdated the reason. */
+  discard(request: DiscardRequest, signal: AbortSignal): Promise<void>;
+  /** Removes the source's snapshots, from which standby copies are updated. */
+  discardSnapshots(ref: StandbyRef, signal: AbortSignal): Promise<void>;
 }

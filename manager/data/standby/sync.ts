@@ -9,8 +9,9 @@ import { storesLineage } from '../../model/volumes/copies/lineage.ts';
 import { standbyOf, updateStandby } from '../../model/volumes/copies/standby.ts';
 import { homeOf, succeeds } from '../../model/volumes/copies/standby-home.ts';
 import type { WriteTx } from '../../store/types.ts';
+import { discardCopy } from './cleanup.ts';
 import { callCopier, type JobContext } from './components.ts';
-import type { StandbyCopier, StandbyRef, StoredStandby } from './copier.ts';
+import type { StandbyCopier, StoredStandby } from './copier.ts';
 import { noteNewerCopy, suspectHome } from './inventory.ts';
 import { listAfterKeeping, mustKeep } from './keep.ts';
 import { isStillWanted, type Sync } from './schedule.ts';
@@ -78,13 +79,8 @@ async function listWithoutReleased(
       return placement?.isReleased && !placement.mustKeep;
     }),
   );
-  await discard(context, { nodeId: toNodeId, volumes });
+  for (const volume of volumes) await discardCopy(context, toNodeId, volume);
   return listAfterKeeping(context, toNodeId, group.volumes);
-}
-
-async function discard(context: JobContext, ref: StandbyRef): Promise<void> {
-  if (ref.volumes.length > 0)
-    await callCopier(context, (copier, signal) => copier.discard(ref, 'standby', signal));
 }
 
 /** Returns whether the target's copies may be overwritten. A restored store may not know them. */

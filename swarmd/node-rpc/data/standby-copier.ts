@@ -4,10 +4,11 @@ import { safeCount } from '../../../common/base/safe-count.ts';
 import { safeVersion } from '../../../common/data/backups/safe-version.ts';
 import type { JobOptions, JobProgress } from '../../../common/data/backups/snapshot.ts';
 import type {
-  Discarded,
+  DiscardRequest,
   KeepRequest,
   Promotion,
   StandbyCopier,
+  StandbyRef,
   StandbySync,
   StoredStandby,
   SyncResult,
@@ -121,13 +122,16 @@ export class NodeStandbyCopier implements StandbyCopier {
     );
   }
 
-  async discard(
-    { nodeId, volumes, successor }: Discarded,
-    what: 'standby' | 'snapshot',
-    signal: AbortSignal,
-  ): Promise<void> {
+  async discard({ nodeId, volume, reason }: DiscardRequest, signal: AbortSignal): Promise<void> {
+    const successor = reason.kind === 'superseded' ? reason.successor : undefined;
     await withNodeSession(this.#nodes, signal, (call) =>
-      this.#job(call, nodeId, { step: `discard-${what}`, volumes, successor }),
+      this.#job(call, nodeId, { step: 'discard-standby', volumes: [volume], reason, successor }),
+    );
+  }
+
+  async discardSnapshots({ nodeId, volumes }: StandbyRef, signal: AbortSignal): Promise<void> {
+    await withNodeSession(this.#nodes, signal, (call) =>
+      this.#job(call, nodeId, { step: 'discard-snapshot', volumes }),
     );
   }
 

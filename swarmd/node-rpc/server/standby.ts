@@ -3,6 +3,7 @@ import { readJsonLines } from '../../../common/async/json-lines.ts';
 import { invalid } from '../../../common/base/errors.ts';
 import type { JobOptions, SnapshotRequest } from '../../../common/data/backups/snapshot.ts';
 import { dataVersionOf } from '../../../common/data/lineage.ts';
+import type { DiscardReason } from '../../../common/data/standby-discard.ts';
 import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import type { Promotion, StoredStandby } from '../../../manager/index.ts';
 import type {
@@ -22,9 +23,13 @@ export type StandbyRequest =
   | { readonly step: 'promote'; readonly promotion: Promotion }
   | { readonly step: 'keep'; readonly volume: string; readonly snapshotId: string }
   | { readonly step: 'inspect'; readonly volume: string }
+  | { readonly step: 'discard-snapshot'; readonly volumes: readonly string[] }
   | {
-      readonly step: 'discard-standby' | 'discard-snapshot';
+      readonly step: 'discard-standby';
       readonly volumes: readonly string[];
+      /** Absent up to 0.4.0. */
+      readonly reason?: DiscardReason;
+      /** Repeats that of the reason for a node of 0.4.0, which deletes the copy without one. */
       readonly successor?: StandbySuccessor | undefined;
     };
 
@@ -86,8 +91,14 @@ async function runStep(
     }
     case 'keep':
       return standbys.keep(call.volume, call.snapshotId, signal);
-    case 'discard-standby':
-      return standbys.discard(call.volumes, signal, call.successor);
+    case 'discard-standby': {
+      const { successor } = call;
+      const reason = call.reason ?? (successor && { kind: 'superseded', successor });
+      for (const name of call.volumes)
+        await standbys.discard(name, reason ?? { kind: 'unstated' }, signal);
+      // A copy that became a volume is in the store before the leader forgets its placement.
+      return flushVolumes();
+    }
     case 'discard-snapshot':
       return standbys.source.discard(call.volumes);
     default:

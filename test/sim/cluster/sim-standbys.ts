@@ -10,8 +10,8 @@ import type {
   StoredStandby,
 } from '../../../manager/data/standby/copier.ts';
 import { KeptCopy_Reason } from '../../../proto/gen/swarm/volumes.ts';
-import type { StandbySuccessor } from '../../../worker/engine/data/install-rules.ts';
-import { checkSuccessor, standbyReason } from '../../../worker/engine/data/install-rules.ts';
+import { checkSuccessor } from '../../../worker/engine/data/install-rules.ts';
+import { judgeStandby, type RetireReason } from '../../../worker/engine/data/standby/drop-rules.ts';
 import type { SimNetwork } from '../world/network.ts';
 import type { SimProcess } from '../world/sim-process.ts';
 import type { SimCopy } from './sim-install.ts';
@@ -89,20 +89,20 @@ export class SimStandbys {
           await keepStandbyCopy(worker.engine.volumes.disk, standby, KeptCopy_Reason.DIVERGED);
           this.on(worker).delete(volume);
         }),
-      discard: ({ nodeId, volumes, successor }, what) =>
-        this.#call(caller, `discard ${what}`, nodeId, async (worker) => {
-          for (const volume of what === 'standby' ? volumes : []) {
-            if (successor) await this.#retire(worker, volume, successor);
-            this.on(worker).delete(volume);
-          }
+      discard: ({ nodeId, volume, reason }) =>
+        this.#call(caller, 'discard standby', nodeId, async (worker) => {
+          await this.#retire(worker, volume, reason);
+          this.on(worker).delete(volume);
         }),
+      discardSnapshots: ({ nodeId }) => this.#call(caller, 'discard snapshot', nodeId, () => {}),
     };
   }
 
-  async #retire(worker: SimWorker, volume: string, successor: StandbySuccessor): Promise<void> {
+  async #retire(worker: SimWorker, volume: string, reason: RetireReason): Promise<void> {
     const [{ disk }, standby] = [worker.engine.volumes, this.on(worker).get(volume)];
-    const reason = standby && standbyReason(disk, standby, successor);
-    if (standby && reason !== undefined) await keepStandbyCopy(disk, standby, reason);
+    if (!standby) return;
+    const verdict = judgeStandby(disk, standby, reason);
+    if (verdict !== 'delete') await keepStandbyCopy(disk, standby, verdict);
   }
 
   async #commit(worker: SimWorker, volumes: readonly Standby[]): Promise<void> {
@@ -111,7 +111,8 @@ export class SimStandbys {
       const stored = this.on(worker).get(one.name);
       checkSuccessor(one, stored?.stamp, worker.engine.volumes.disk.stamps.get(one.name));
     }
-    for (const one of volumes) await this.#retire(worker, one.name, one);
+    for (const one of volumes)
+      await this.#retire(worker, one.name, { kind: 'superseded', successor: one });
     for (const one of volumes) this.on(worker).set(one.name, one);
   }
 

@@ -51,6 +51,38 @@ test('no other code that can find a volume removes or renames a tree, except its
   );
 });
 
+test('a standby copy is removed only by its store, for a reason that no caller can omit', () => {
+  const dir = 'worker/engine/data/standby';
+  const store = `${dir}/store.ts`;
+  assert.deepEqual(filesWith(/catalog\.forget\(|(?<!function )keepStandby\(/, 'worker', 'swarmd'), [
+    store,
+  ]);
+  assert.deepEqual(filesWith(/removeTree\(|discardPath\(|\brm(Sync)?\([^;]*recursive/, dir), [
+    store,
+  ]);
+  assert.deepEqual(filesWith(/catalog\.commit\(/, 'worker', 'swarmd'), [
+    `${dir}/promote.ts`, // keeps the record's directory
+    `${dir}/target.ts`, // an update, after `standbyReason`
+  ]);
+  const source = readFileSync(store, 'utf8');
+  assert.deepEqual(
+    source.match(/async (drop|removeUnused)\b|judgeStandby(?=\()|discardPath|catalog\.forget/g),
+    [
+      'async drop',
+      'judgeStandby',
+      'discardPath',
+      'catalog.forget',
+      'async removeUnused',
+      'discardPath',
+    ],
+  );
+  assert.match(source, /drop\(\s*volume: string,\s*reason: DropReason,/);
+  const optional = /\?: (Drop|Retire|Discard)Reason|\b(Drop|Retire|Discard)Reason = \{/;
+  assert.deepEqual(filesWith(optional, 'manager', 'worker', 'swarmd'), [
+    'swarmd/node-rpc/server/standby.ts', // an older leader's request, which keeps the copy
+  ]);
+});
+
 test("only record.ts writes a service's releases, update status and previous spec", () => {
   const fields = 'releases|updateStatus|canaryStatus|acceptedAnswers|previousSpec(Version)?';
   // Stored objects are immutable, so a write is a literal that spreads the service.

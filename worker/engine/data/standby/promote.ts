@@ -4,10 +4,10 @@ import { keptName } from '../../../../common/data/backups/kept-name.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import type { StagedCopy } from '../install.ts';
 import { hasFiles, install, whileAllUnused } from '../install.ts';
-import { readProvenance, writeProvenance } from '../transfer/provenance.ts';
+import { writeProvenance } from '../transfer/provenance.ts';
 import { indexPath } from '../transfer/staged-index.ts';
 import type { StandbyRecord } from './catalog.ts';
-import type { StandbyStore, StandbyStoreComponents } from './store.ts';
+import { isPromoted, type StandbyStore, type StandbyStoreComponents, transferOf } from './store.ts';
 
 export interface PromoteRequest {
   readonly volumes: readonly string[];
@@ -66,9 +66,8 @@ export async function completePromotions(
   for (const name of new Set(names)) {
     const record = store.catalog.get(name);
     if (record?.promotedAs === undefined) continue;
-    // After the swap, the record's directory is the replaced volume's.
-    if (await isPromoted(store.pathOf(record.dir), record.snapshotId)) records.push(record);
-    else await store.drop(name);
+    if (await store.isInstalled(record)) await store.drop(name, { kind: 'promoted' });
+    else records.push(record);
   }
   await whileAllUnused(volumes, records, () => installAll(components, records));
 }
@@ -110,12 +109,6 @@ async function installAll(
   await install(volumes, copies);
   for (const { name, promotedAs } of records) {
     logger.info({ volume: name, generation: promotedAs }, 'promoted a standby copy');
-    await store.drop(name);
+    await store.drop(name, { kind: 'promoted' });
   }
-}
-
-const transferOf = (snapshotId: string): string => `promote-${snapshotId}`;
-
-async function isPromoted(dir: string, snapshotId: string): Promise<boolean> {
-  return (await readProvenance(dir)).transfers.at(-1) === transferOf(snapshotId);
 }

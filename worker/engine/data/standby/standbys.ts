@@ -4,7 +4,6 @@ import { dataVersionOf } from '../../../../common/data/lineage.ts';
 import { machineFiles } from '../../../../common/system/storage/files.ts';
 import {
   type DataVersion,
-  KeptCopy_Reason as Reason,
   VolumeStamp_State as State,
 } from '../../../../proto/gen/swarm/volumes.ts';
 import type { DiskReserve } from '../../disk/reserve.ts';
@@ -12,6 +11,7 @@ import type { StandbySuccessor } from '../install-rules.ts';
 import { standbyReason } from '../install-rules.ts';
 import type { Seeds } from '../transfer/transfers.ts';
 import type { StandbyRecord } from './catalog.ts';
+import type { RetireReason } from './drop-rules.ts';
 import {
   completePromotions,
   type PromoteComponents,
@@ -94,29 +94,17 @@ export class VolumeStandbys implements Seeds {
       if (!record || record.snapshotId !== snapshotId) return;
       await this.#abandonUpdates([name]);
       await reserve.freeSpace();
-      await store.keep(record, Reason.DIVERGED, signal);
-      await store.drop(name);
+      await store.drop(name, { kind: 'diverged' }, signal);
     });
   }
 
-  /** Without a `successor`, a user has given the copies up. */
-  discard(
-    volumes: readonly string[],
-    signal: AbortSignal,
-    successor?: StandbySuccessor,
-  ): Promise<void> {
-    const { logger, store } = this.#parts;
-    return store.exclusive(volumes, signal, async () => {
-      await this.#abandonUpdates(volumes);
-      await completePromotions(this.#parts, volumes);
-      for (const volume of volumes) {
-        const record = store.catalog.get(volume);
-        if (!record) continue;
-        const reason = successor && standbyReason(this.#parts.volumes, record, successor);
-        if (reason === undefined) logger.info({ volume }, 'removing a standby copy');
-        else await store.keep(record, reason, signal);
-        await store.drop(volume);
-      }
+  /** Also removes a partial transfer. */
+  discard(name: string, reason: RetireReason, signal: AbortSignal): Promise<void> {
+    const { store } = this.#parts;
+    return store.exclusive([name], signal, async () => {
+      await this.#abandonUpdates([name]);
+      await completePromotions(this.#parts, [name]);
+      await store.drop(name, reason, signal);
     });
   }
 

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { conflict } from '../../../../common/base/errors.ts';
 import { keptName } from '../../../../common/data/backups/kept-name.ts';
 import type { Logger } from '../../../../common/log/logger.ts';
 import { syncDirectory } from '../../../../common/system/storage/atomic-file.ts';
@@ -11,10 +12,12 @@ import {
 } from '../../../../proto/gen/swarm/volumes.ts';
 import type { Volumes } from '../../volume/volumes.ts';
 import { keepStandby } from '../install.ts';
+import { readProvenance } from '../transfer/provenance.ts';
 import { dataPath } from '../transfer/staged-index.ts';
 import { type Staging, transferKey } from '../transfer/staging.ts';
 import type { RunOperation } from '../transfer/transfer-process.ts';
 import { Catalog, type StandbyRecord } from './catalog.ts';
+import { type DropReason, judgeStandby } from './drop-rules.ts';
 
 const CATALOG_FILE = 'catalog.json';
 
@@ -25,6 +28,13 @@ export const stagingKey = (volume: string): string =>
 /** An empty file beside the `_data` of a tree that shares inodes with the standby copy. */
 export const seedMarker = (dir: string, record: StandbyRecord): string =>
   join(dir, `seed-${record.dir}`);
+
+export const transferOf = (snapshotId: string): string => `promote-${snapshotId}`;
+
+/** Whether `dir` has the files of that snapshot's promotion. */
+export async function isPromoted(dir: string, snapshotId: string): Promise<boolean> {
+  return (await readProvenance(dir)).transfers.at(-1) === transferOf(snapshotId);
+}
 
 export interface StandbyStoreComponents {
   readonly volumes: Volumes;
@@ -70,7 +80,7 @@ export class StandbyStore {
     if (first === undefined) return action(signal);
     return this.#components.staging.exclusive(stagingKey(first), signal, async (stop) => {
       const record = this.catalog.get(first);
-      if (record && (await this.isVoid(record))) await this.drop(first);
+      if (record && (await this.isVoid(record))) await this.drop(first, { kind: 'void' }, stop);
       return this.exclusive(rest, stop, action);
     });
   }
@@ -123,10 +133,28 @@ export class StandbyStore {
       );
   }
 
-  /** For a copy that is void, promoted or kept, or that `standbyReason` or a user gives up. */
-  async drop(volume: string): Promise<void> {
+  /** Whether a promotion has swapped the record's directory for the replaced volume's. */
+  async isInstalled({ dir, promotedAs, snapshotId }: StandbyRecord): Promise<boolean> {
+    return promotedAs !== undefined && !(await isPromoted(this.pathOf(dir), snapshotId));
+  }
+
+  /** Within `exclusive`: the only way to remove a copy. One that `reason` does not prove redundant becomes a volume. */
+  async drop(
+    volume: string,
+    reason: DropReason,
+    signal = new AbortController().signal,
+  ): Promise<void> {
+    const { logger, volumes } = this.#components;
     const record = this.catalog.get(volume);
     if (!record) return;
+    if (reason.kind === 'void' || reason.kind === 'promoted') {
+      const holds = reason.kind === 'void' ? this.isVoid(record) : this.isInstalled(record);
+      if (!(await holds)) throw conflict(`the standby copy of ${volume} is not ${reason.kind}`);
+    } else {
+      const verdict = judgeStandby(volumes, record, reason);
+      if (verdict !== 'delete') await this.keep(record, verdict, signal);
+      else logger.info({ volume, reason: reason.kind }, 'removing a standby copy');
+    }
     // The directory goes first: without its journal it would pass for a whole copy.
     await this.#components.staging.discardPath(this.pathOf(record.dir));
     this.catalog.forget(volume);
@@ -145,7 +173,7 @@ export class StandbyStore {
   async #load(): Promise<void> {
     await this.catalog.load();
     for (const record of this.catalog.all()) {
-      if (await this.isVoid(record)) await this.drop(record.name);
+      if (await this.isVoid(record)) await this.drop(record.name, { kind: 'void' });
     }
     const names = await readdir(this.#dir).catch((): string[] => []);
     // Without a catalog the directories may be whole copies, which a person can still use.

@@ -88,9 +88,12 @@ export async function standbyBench(t: TestContext, task?: ServiceOptions['task']
       kept.push(`${key}@${disks.get(key)?.generation}`);
       disks.delete(key);
     },
-    async discard({ nodeId, volumes }, what) {
-      calls.push(`discard ${what} ${nodeId}`);
-      if (what === 'standby') for (const name of volumes) disks.delete(`${nodeId}/${name}`);
+    async discard({ nodeId, volume }) {
+      calls.push(`discard standby ${nodeId}`);
+      disks.delete(`${nodeId}/${volume}`);
+    },
+    async discardSnapshots({ nodeId }) {
+      calls.push(`discard snapshot ${nodeId}`);
     },
   };
   const components = { store, clock, random, logger: silentLogger, standbyCopier };

@@ -99,7 +99,10 @@ test('a cleanup keeps a copy that its successor does not contain', AS_ROOT, asyn
   empty();
   const successor = await copier.inspect('a', 'data', signal);
   assert.deepEqual(successor, dataVersionOf(a.volumes.stampOf('data') ?? assert.fail()));
-  await copier.discard({ nodeId: 'b', volumes: ['data'], successor }, 'standby', signal);
+  await copier.discard(
+    { nodeId: 'b', volume: 'data', reason: { kind: 'superseded', successor } },
+    signal,
+  );
   assert.deepEqual([kept(), await b.standbys.list()], [['EMPTIED 10 good'], []]);
 });
 

@@ -113,7 +113,10 @@ test('neither an older generation nor other data replaces a standby copy', AS_RO
   await a.volumes.remove('data', true);
   await a.volumes.create({ name: 'data' });
   await assert.rejects(sync('3'), /may be its last copy/);
-  await copier.discard({ nodeId: 'b', volumes: ['data'] }, 'standby', signal);
+  await copier.discard(
+    { nodeId: 'b', volume: 'data', reason: { kind: 'released', snapshotId: '1' } },
+    signal,
+  );
   await sync('4');
 });
 
