@@ -29,6 +29,7 @@ export const COMMANDS: Readonly<Record<CommandAction, CommandRow>> = {
     lead: 'use its standby copy with',
     cost: 'loses-writes',
   },
+  'discard-standby': { command: 'volume update --no-standby', cost: 'loses-data' },
   'restore-backup': {
     command: 'backup restore',
     lead: 'restore it with',

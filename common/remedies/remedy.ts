@@ -104,6 +104,7 @@ export type CommandAction =
   | 'release-volume'
   | 'create-empty-volume'
   | 'promote-standby'
+  | 'discard-standby'
   | 'cancel-promotion'
   | 'restore-backup';
 

@@ -62,7 +62,7 @@ export class AccessKeeper implements Controller {
 }
 
 function isRelevant(change: StoreChange, tx: ReadTx): boolean {
-  if (change.kind === 'claim') return change.type === 'remove';
+  if (change.kind === 'claim' || change.kind === 'protection') return change.type === 'remove';
   if (change.kind === 'node') {
     if (change.type !== 'update') return change.type === 'remove';
     const { old, object } = change;
@@ -91,6 +91,8 @@ function isObsolete(tx: ReadTx, id: string): boolean {
 }
 
 function hasData(tx: ReadTx, id: string): boolean {
+  // A standby copy and policies can outlast the volume, and remain its owner's.
+  if (tx.get('protection', id)) return true;
   if (!isTemplate(id)) return tx.find('claim', { volume: id }).length > 0;
   for (const { volume } of tx.all('claim')) if (mayOverlap(id, volume)) return true;
   return false;

@@ -48,9 +48,13 @@ export function* volumesOfStack(tx: ReadTx, stack: string): Steps<OwnedVolume[]>
   requireLevel(tx, REMOVAL);
   const index = indexMounts(tx);
   const volumes: OwnedVolume[] = [];
-  for (const name of [...new Set(Array.from(tx.all('claim'), ({ volume }) => volume))].sort()) {
+  const names = new Set([
+    ...Array.from(tx.all('claim'), ({ volume }) => volume),
+    ...Array.from(tx.all('protection'), ({ id }) => id),
+  ]);
+  for (const name of [...names].sort()) {
     const volume = assess(tx, stack, name, index);
-    if (volume?.copies.some((copy) => !isTombstone(tx, copy))) volumes.push(volume);
+    if (volume && hasData(tx, volume)) volumes.push(volume);
     if (volume && !volume.refusal && !volume.isExternal)
       for (const copy of volume.copies) requireNoTransferOrHold(tx, copy);
     yield;
@@ -62,8 +66,9 @@ export function* volumesOfStack(tx: ReadTx, stack: string): Steps<OwnedVolume[]>
 export function removableVolume(tx: ReadTx, stack: string, name: string): OwnedVolume | undefined {
   if (tx.find('service', { stack }).length + tx.find('stack', { name: stack }).length > 0)
     throw failedPrecondition(`stack ${stack} is still deployed`, 'Remove it first.');
-  if (tx.find('claim', { volume: name }).length === 0) return undefined;
   const volume = assess(tx, stack, name, indexMounts(tx));
+  // The standby copy and the policies of an emptied volume outlast its last record.
+  if (tx.find('claim', { volume: name }).length === 0) return volume?.refusal ? undefined : volume;
   const refusal = volume ? volume.refusal : `stack ${stack} does not own it`;
   if (!volume || refusal) throw failedPrecondition(`volume ${name} is not removed: ${refusal}`);
   for (const copy of volume.copies) requireNoTransferOrHold(tx, copy);
@@ -86,7 +91,11 @@ export async function releaseStackVolume(
         restamp(tx, claim.id, { state: State.SUPERSEDED, transfer: '' });
     }
     const standby = standbyOf(tx, volume);
-    if (standby) updateStandby(tx, volume, withReleased(standby));
+    if (standby) {
+      // The command has named every standby copy, so none becomes a kept volume.
+      const placements = standby.placements.map((one) => ({ ...one, mustKeep: false }));
+      updateStandby(tx, volume, withReleased({ ...standby, placements }));
+    }
     endPolicies(tx, volume);
     return volume;
   });
@@ -95,6 +104,10 @@ export async function releaseStackVolume(
 
 export function standbyNodeIds(tx: ReadTx, volume: string): string[] {
   return standbyOf(tx, volume)?.placements.map(({ nodeId }) => nodeId) ?? [];
+}
+
+function hasData(tx: ReadTx, volume: OwnedVolume): boolean {
+  return volume.standbyNodeIds.length > 0 || volume.copies.some((copy) => !isTombstone(tx, copy));
 }
 
 /** The record remains only to make the copy stale if its machine joins again. */

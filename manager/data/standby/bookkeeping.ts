@@ -8,6 +8,7 @@ import {
   runningPromotion,
   standbyOf,
   updateStandby,
+  withKept,
   withReleased,
 } from '../../model/volumes/copies/standby.ts';
 import { homeOf } from '../../model/volumes/copies/standby-home.ts';
@@ -52,13 +53,4 @@ function nextStatus(tx: ReadTx, volume: string, now: number): StandbyStatus | un
   const isEmpty = status.placements.length + status.snapshotNodeIds.length === 0;
   if (isEmpty && !status.copy && !status.promotion) return undefined;
   return { ...status, ...NO_ERROR, targetNodeId: '' };
-}
-
-/** Turning the policy off does not give up the last full copy of an emptied volume. */
-function withKept(status: StandbyStatus): StandbyStatus {
-  return {
-    ...status,
-    copy: undefined,
-    placements: status.placements.map((one) => ({ ...one, mustKeep: true })),
-  };
 }

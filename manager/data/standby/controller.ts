@@ -22,10 +22,12 @@ import { isGroupLost } from './group.ts';
 import { checkHome, survey, surveyKey, suspectHome, takeInventory } from './inventory.ts';
 import type { VolumeMemory } from './memory.ts';
 import { isStillWanted, nextSync, type Sync, type Wait } from './schedule.ts';
-import { errorText } from './status.ts';
+import { errorText, placementOf } from './status.ts';
 import { runSync } from './sync.ts';
 
 const CLEANUP_RETRY_MS = 60_000;
+/** For a copy that a user gave up, since `stack down --volumes` waits for its removal. */
+const RELEASED_RETRY_MS = 10_000;
 /** How long a shrinking volume may hold back its standby copy. Less than the margin of the overdue alert. */
 const DEFERRAL_MAX_MS = 50_000;
 
@@ -170,14 +172,17 @@ export class StandbyController implements Controller {
   #cleanupJob(tx: ReadTx, volume: string, wakeIn: Attempt['wakeIn']): Job | undefined {
     const { clock } = this.#components;
     const memory = this.#memoryOf(volume);
-    if (leftoversOf(tx, volume).length === 0) return undefined;
-    const waitMs = (memory.cleanupAt ?? -Infinity) - clock.monotonic();
+    const leftovers = leftoversOf(tx, volume);
+    if (leftovers.length === 0) return undefined;
+    const isReleased = leftovers.some(({ nodeId }) => placementOf(tx, volume, nodeId)?.isReleased);
+    const retryMs = isReleased ? RELEASED_RETRY_MS : CLEANUP_RETRY_MS;
+    const waitMs = (memory.uncleanAt ?? -Infinity) + retryMs - clock.monotonic();
     if (waitMs > 0) return void wakeIn(waitMs);
     return single(volume, async (context) => {
       const isClean = await this.#calling.runAbortable(context.signal, () =>
         cleanUp(context, volume),
       );
-      memory.cleanupAt = isClean ? undefined : clock.monotonic() + CLEANUP_RETRY_MS;
+      memory.uncleanAt = isClean ? undefined : clock.monotonic();
     });
   }
 

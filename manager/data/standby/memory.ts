@@ -6,8 +6,8 @@ export interface VolumeMemory {
   unfitSince?: number | undefined;
   /** Of the first and the last update in a row that its target deferred. */
   deferred?: { readonly since: number; readonly at: number } | undefined;
-  /** Set after a cleanup that left something behind. */
-  cleanupAt?: number | undefined;
+  /** When the last cleanup ended, if it left something behind. */
+  uncleanAt?: number | undefined;
   /** The `surveyKey` of the last survey since the home was lost. */
   surveyed?: string | undefined;
 }

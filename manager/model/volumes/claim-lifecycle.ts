@@ -5,6 +5,7 @@ import type { WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel, supportsLevel } from '../nodes/cluster-level.ts';
 import { taskTime } from '../tasks/logical-time.ts';
 import { isRunnable, isRunning, occupies, stateOf } from '../tasks/tasks.ts';
+import { accessOf, putAccess } from './access.ts';
 import {
   claimId,
   claimVolume,
@@ -15,7 +16,7 @@ import {
   updateClaim,
   without,
 } from './claims.ts';
-import { fullBackupOf, isEmptiedSince } from './copies/lineage.ts';
+import { fullBackupOf, isEmptiedSince, isLossAccepted } from './copies/lineage.ts';
 import { endPolicies } from './copies/protection.ts';
 import { releaseStandby, standbyOf } from './copies/standby.ts';
 import { copyState, generationsOf, hasStamps } from './copy-state.ts';
@@ -136,6 +137,7 @@ export function forgetVolume(tx: WriteTx, copy: Pick<VolumeClaim, 'volume' | 'no
   const claim = tx.get('claim', id);
   if (!claim) return;
   if (copyState(claim) === 'current') releaseOldCopies(tx, claim);
+  if (tx.get('protection', copy.volume)) recordOwner(tx, copy.volume);
   tx.remove('claim', id);
   // A restore replaces the volume under a hold.
   const isLast = tx
@@ -144,14 +146,21 @@ export function forgetVolume(tx: WriteTx, copy: Pick<VolumeClaim, 'volume' | 'no
   // A restored store may take an old copy for the current one.
   const isCurrent =
     copyState(claim) === 'current' && !tx.get('node', copy.nodeId)?.volumesUnreported;
-  const hasFullerCopy =
-    isEmptiedSince(tx, claim, standbyOf(tx, copy.volume)?.copy) || fullBackupOf(tx, claim);
-  // Removing an emptied home is a step towards getting the data back.
-  if (isCurrent && !hasFullerCopy && !tx.get('hold', id)) {
-    releaseStandby(tx, claim);
-    if (isLast) endPolicies(tx, copy.volume);
+  // Removing a home that was emptied by accident is a step towards getting the data back.
+  const isAccepted = isLossAccepted(tx, claim);
+  const isFuller = isEmptiedSince(tx, claim, standbyOf(tx, copy.volume)?.copy);
+  if (isCurrent && (isAccepted || !isFuller) && !tx.get('hold', id)) {
+    releaseStandby(tx, claim, isFuller);
+    if (isLast && (isAccepted || !fullBackupOf(tx, claim))) endPolicies(tx, copy.volume);
   }
   for (const task of tasksUsing(tx, copy)) adoptVolumes(tx, task);
+}
+
+/** Only its copies say which stack owns a slot's volume, and its standby copy may outlast them. */
+function recordOwner(tx: WriteTx, volume: string): void {
+  if (tx.get('volumeAccess', volume) || tx.find('claim', { volume }).length > 1) return;
+  const access = accessOf(tx, volume);
+  if (access?.stack) putAccess(tx, access);
 }
 
 /** Empty while a manager of an older release would drop claims. */

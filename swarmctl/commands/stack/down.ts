@@ -90,7 +90,9 @@ async function down(context: Context, name: string, flags: DownFlags): Promise<v
   for (const { Name, Nodes, StandbyNodes } of doomed) {
     const standby =
       StandbyNodes.length > 0 ? `, with its standby copy on ${StandbyNodes.join(', ')}` : '';
-    say(`  ${Name} on ${Nodes.join(', ') || 'a removed node'}${standby}`);
+    if (standby && Nodes.length === 0)
+      say(`  the standby copy of ${Name} on ${StandbyNodes.join(', ')}`);
+    else say(`  ${Name} on ${Nodes.join(', ') || 'a removed node'}${standby}`);
   }
   if (flags.dryRun) {
     if (stack)
@@ -99,18 +101,50 @@ async function down(context: Context, name: string, flags: DownFlags): Promise<v
   }
   if (doomed.length > 0 && context.input.isTTY) await confirm(context, flags);
   if (stack || doomed.length === 0) await removeStack(context, name, flags);
-  let isDataLeft = false;
+  let isDataLeft = !(await deleteVolumes(context, name, doomed));
+  if (doomed.some(({ StandbyNodes }) => StandbyNodes.length > 0)) {
+    const late = formerStandbys(volumes, await listVolumes(context, name, flags));
+    if (!(await deleteVolumes(context, name, late))) isDataLeft = true;
+  }
+  if (isDataLeft) context.exit.code = 1;
+  else if (flags.volumes) await removeMigration(context.api, name);
+}
+
+/** The standby copies that the prompt named, and that have become kept volumes since. */
+function formerStandbys(
+  before: readonly StackVolume[],
+  after: readonly StackVolume[],
+): StackVolume[] {
+  const known = new Set(before.map(({ Name }) => Name));
+  const wasNamed = ({ Name, Nodes }: StackVolume) =>
+    before.some(
+      (one) =>
+        !one.Kept &&
+        Name.startsWith(`${one.Name}.replaced-`) &&
+        Nodes.every((node) => one.StandbyNodes.includes(node)),
+    );
+  return after.filter((one) => !one.Kept && !known.has(one.Name) && wasNamed(one));
+}
+
+/** Returns whether all their copies are gone. */
+async function deleteVolumes(
+  context: Context,
+  name: string,
+  volumes: readonly StackVolume[],
+): Promise<boolean> {
+  const doomed = [...volumes];
+  let isComplete = true;
   while (doomed.length > 0) {
     const query = { name: doomed.splice(0, LIMITS.volumes.max).map(({ Name }) => Name) };
     const cluster = await context.api.ofCluster();
     for (const one of await cluster.delete<VolumeOutcome[]>(stackPath(name, 'volumes'), query)) {
       const copy = `${one.Name} on ${one.Node}`;
-      say(one.Error ? `Failed to delete ${copy}: ${one.Error}` : `Deleted ${copy}`);
-      if (one.Error) isDataLeft = true;
+      const line = one.Error ? `Failed to delete ${copy}: ${one.Error}` : `Deleted ${copy}`;
+      context.err.write(`${escapeLine(line)}\n`);
+      if (one.Error) isComplete = false;
     }
   }
-  if (isDataLeft) context.exit.code = 1;
-  else if (flags.volumes) await removeMigration(context.api, name);
+  return isComplete;
 }
 
 /** Once the services are gone, only the file tells that a volume which the stack created is now external. */

@@ -188,6 +188,7 @@ export const COMMAND_ARGS: Readonly<Record<CommandAction, readonly string[]>> = 
   'release-volume': ['a/data', 'a//srv/my files'],
   'create-empty-volume': ['data'],
   'promote-standby': ['data'],
+  'discard-standby': ['data'],
   'cancel-promotion': ['data'],
   'restore-backup': ['--backup', '0a1b2c3d', 'data'],
 };

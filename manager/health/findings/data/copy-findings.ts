@@ -17,6 +17,7 @@ import {
   hasOwnWrites,
   importCommand,
   isEmptiedSince,
+  isLossAccepted,
   keptVolumesOf,
 } from '../../../model/volumes/copies/lineage.ts';
 import { homeCopies } from '../../../model/volumes/copies/snapshot-group.ts';
@@ -82,9 +83,9 @@ export function copyProblems(tx: ReadTx, volume: string): Problem[] {
 }
 
 function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
-  const { volume, stamp } = home;
-  const { standby, acceptedLoss } = tx.get('protection', volume) ?? {};
-  if (copyState(home) !== 'current' || stamp?.lineage?.lastFull === acceptedLoss) return undefined;
+  const { volume } = home;
+  const { standby } = tx.get('protection', volume) ?? {};
+  if (copyState(home) !== 'current' || isLossAccepted(tx, home)) return undefined;
   const [[kept], backup] = [fullVolumesOf(tx, home), fullBackupOf(tx, home)];
   const copies = [
     kept && { ...kept.stamp?.kept?.version, remedy: `run "${importCommand(tx, kept, home)}"` },

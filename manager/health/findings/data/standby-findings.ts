@@ -107,6 +107,9 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
   const keep = isInUse
     ? advise` To keep the home's data instead: ${command('adopt-copy', claimName(tx, claim))}.`
     : '';
+  const discard = claim
+    ? ''
+    : advise` If you meant to delete the data: ${command('discard-standby', volume)}.`;
   const remedy = command('promote-standby', volume);
   const promote =
     claim && isDown(tx.get('node', claim.nodeId)) && tx.get('node', claim.nodeId)
@@ -119,7 +122,7 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
     details: [],
     ...(claim && isHeldBack(tx.get('node', claim.nodeId), context.now, remedy)
       ? sentences('Start the node', LATER)
-      : advise`${promote} from that copy${start}: ${remedy}.${keep}`),
+      : advise`${promote} from that copy${start}: ${remedy}.${keep}${discard}`),
   };
 }
 

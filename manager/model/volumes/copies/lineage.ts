@@ -70,6 +70,11 @@ export function isEmptiedSince(
   );
 }
 
+/** Whether a user has adopted the home since it was last emptied. */
+export function isLossAccepted(tx: ReadTx, { volume, stamp }: VolumeClaim): boolean {
+  return stamp?.lineage?.lastFull === tx.get('protection', volume)?.acceptedLoss;
+}
+
 /** The volumes `NAME.replaced-ID` of a volume, unless a service has put them to use. */
 export function keptVolumesOf(tx: ReadTx, volume: string): VolumeClaim[] {
   return tx

@@ -63,13 +63,23 @@ export function withReleased(status: StandbyStatus, dataId?: string): StandbySta
   };
 }
 
-/** A user has removed this copy. If it was the current one, its standby copy goes too. */
-export function releaseStandby(tx: WriteTx, claim: VolumeClaim): void {
+/** Has the controller turn the standby copies into volumes: they are the last full ones of an emptied volume. */
+export function withKept(status: StandbyStatus): StandbyStatus {
+  return {
+    ...status,
+    copy: undefined,
+    placements: status.placements.map((one) => ({ ...one, mustKeep: true })),
+  };
+}
+
+/** A user has removed this copy. If it was the current one, its standby copy goes too, or is kept if it `isFuller`. */
+export function releaseStandby(tx: WriteTx, claim: VolumeClaim, isFuller: boolean): void {
   const protection = tx.get('protection', claim.volume);
   const [status, stamp] = [protection?.standby, stampOf(claim)];
   if (!status || !stamp || isStale(stamp) || runningPromotion(protection)) return;
   const isLast = generationsOf(tx, claim).every(
     (one) => one.id === claim.id || copyState(one) !== 'current',
   );
-  if (isLast) updateStandby(tx, claim.volume, withReleased(status, stamp.id));
+  if (isLast)
+    updateStandby(tx, claim.volume, withReleased(isFuller ? withKept(status) : status, stamp.id));
 }
