@@ -49,6 +49,9 @@ export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';
 export { tasksMounting } from './data/holds/holds.ts';
 export { type HoldVolumeComponents, holdVolume } from './data/holds/leased-hold.ts';
+export type { KeptContext } from './data/kept/context.ts';
+export { listKeptCopies, ownsKeptCopy, removeKeptCopy } from './data/kept/operations.ts';
+export { settleKeptCopy } from './data/kept/remove-duplicate.ts';
 export { type ArchiveUpload, importArchive } from './data/operations/sources/archive.ts';
 export type {
   CopyOptions,

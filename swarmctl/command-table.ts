@@ -178,6 +178,7 @@ const PROGRAM: Table = {
     commands: {
       'create ls list inspect rm remove prune': () => import('./data/volume/volume.ts'),
       update: () => import('./data/volume/policies.ts'),
+      kept: () => import('./data/volume/kept.ts'),
       adopt: () => import('./data/volume/adopt.ts'),
       release: () => import('./data/volume/release.ts'),
       'export import backup restore': () => import('./data/volume/archive.ts'),

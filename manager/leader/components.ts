@@ -1,5 +1,6 @@
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Random } from '../../common/base/random.ts';
+import type { KeptCopyPort } from '../../common/data/kept-copies.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import type { ManagerSecurity } from '../access/ca/index.ts';
 import type { BackupExecutor, ClusterArchiver } from '../data/backups/executor.ts';
@@ -31,6 +32,7 @@ export interface LeaderComponents extends Pacing, CertificatePorts, DataPorts {
 export interface DataPorts {
   readonly volumeCopier?: VolumeCopier | undefined;
   readonly standbyCopier?: StandbyCopier | undefined;
+  readonly keptCopies?: KeptCopyPort | undefined;
   readonly backupExecutor?: BackupExecutor | undefined;
   readonly clusterArchiver?: ClusterArchiver | undefined;
 }

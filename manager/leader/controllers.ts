@@ -6,6 +6,7 @@ import { LimitLog } from '../cluster/settings/limit-log.ts';
 import { BackupRunner } from '../data/backups/run-controller.ts';
 import { BackupScheduler } from '../data/backups/schedules/controller.ts';
 import { HoldExpiry } from '../data/holds/expiry.ts';
+import { DuplicateRemover } from '../data/kept/controller.ts';
 import { VolumeMover } from '../data/operations/sources/move/mover.ts';
 import { VolumePromoter } from '../data/operations/sources/promotion/promoter.ts';
 import { VolumeRestorer } from '../data/operations/sources/restore/restorer.ts';
@@ -64,6 +65,7 @@ export const CONTROLLERS = [
   [BackupScheduler, 'backups'],
   [BackupRunner, 'backups'],
   [StandbyController, 'standby'],
+  [DuplicateRemover, 'volumes'],
   [ManagerStatusWriter, 'managers'],
   [Drainer, 'drain'],
   [AutoRebalancer, 'rebalance'],

@@ -35,6 +35,8 @@ export async function drain(
   const query = { moveVolumes, dryRun };
   const { State, Steps } = await context.api.post<DrainStatus>(`${path}/drain`, { query });
   if (Steps.length > 0) print(context, drainTable(Steps));
+  if (Steps.some((step) => step.Name.startsWith('volume ') && !isBlocked(step)))
+    print(context, 'Each move leaves a stale copy. To list or remove those: swarmctl volume kept');
   if (confirmSite) {
     await waitUntilDrained(context, node, path);
     return confirmSite({ done: `node ${node} is drained` });

@@ -34,6 +34,7 @@ import { containerStreamRoutes } from './routes/containers/streams.ts';
 import { backupRunRoutes } from './routes/data/backup-runs.ts';
 import { backupTargetRoutes } from './routes/data/backup-targets.ts';
 import { backupRoutes } from './routes/data/backups.ts';
+import { keptCopyRoutes } from './routes/data/kept-copies.ts';
 import { volumeClaimRoutes } from './routes/data/volume-claims.ts';
 import { volumeMoveRoutes } from './routes/data/volume-moves.ts';
 import { volumePolicyRoutes } from './routes/data/volume-policies.ts';
@@ -115,6 +116,7 @@ export const ROUTE_GROUPS: readonly RouteGroup[] = [
   volumePolicyRoutes,
   volumeMoveRoutes,
   volumePromotionRoutes,
+  keptCopyRoutes,
   pluginRoutes,
 ];
 

@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Clock } from '../../common/async/clock.ts';
 import type { Pacing } from '../../common/async/time-slices.ts';
 import type { Random } from '../../common/base/random.ts';
+import type { KeptCopyPort } from '../../common/data/kept-copies.ts';
 import type { Logger } from '../../common/log/logger.ts';
 import type {
   BackupExecutor,
@@ -47,6 +48,7 @@ export interface ApiComponents extends Pacing {
   readonly backupExecutor?: BackupExecutor;
   /** Has a home measure its volume before a promotion. */
   readonly standbyCopier?: StandbyCopier;
+  readonly keptCopies?: KeptCopyPort | undefined;
   /** Asks both nodes whether they would accept a move, and changes nothing. */
   readonly checkMove?: VolumeCopier['check'];
   /** The names of the volumes whose standby copies this node has. */

@@ -38,6 +38,8 @@ export const COPY_PATH = '/cluster/image-copy';
 export const TRANSFER_PATH = '/cluster/volume-transfer';
 /** Takes a `StandbyRequest` as a JSON line, and responds as a job: see server/job.ts. */
 export const STANDBY_PATH = '/cluster/standby';
+/** A job whose body is a `KeptRequest`. */
+export const KEPT_PATH = '/cluster/kept';
 
 /** POST: a job of a backup run. The body is a `BackupRequest`, with the target's credentials. */
 export const BACKUP_PATH = '/cluster/backup';

@@ -24,7 +24,7 @@ export function createApi(
   listen: readonly ListenAddress[],
 ): ApiServer {
   const { audit, loopWatch, metrics, parts } = context;
-  const { backupExecutor, standbyCopier } = createDataPorts(context);
+  const { backupExecutor, keptCopies, standbyCopier } = createDataPorts(context);
   const base = context.base('api');
   const programs = new ProgramWarnings();
   return createApiServer(
@@ -34,6 +34,7 @@ export function createApi(
       audit,
       backupExecutor,
       standbyCopier,
+      keptCopies,
       standbyVolumes: async () =>
         ((await parts.engine?.standbys.list()) ?? []).map(({ name }) => name),
       checkMove: createMoveCheck(context),
@@ -87,6 +88,7 @@ export async function startClusterApi(
       route: api.route,
       keepImage: imageKeeper(engine, options.stateDir),
       backupJobs: engine.backupJobs,
+      keptVolumes: engine.keptVolumes,
       standbys: engine.standbys,
       volumeTransfers: engine.volumeTransfers,
     },

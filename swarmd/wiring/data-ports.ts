@@ -3,6 +3,7 @@ import { failedPrecondition, SwarmError } from '../../common/base/errors.ts';
 import { containersIn } from '../../common/workloads/tasks/containers.ts';
 import { type DataPorts, nodeName, tasksMounting, type VolumeCopier } from '../../manager/index.ts';
 import { ResticExecutor } from '../node-rpc/data/backup-executor.ts';
+import { keptCopyPort } from '../node-rpc/data/kept-copies.ts';
 import type { NodeAccess } from '../node-rpc/data/node-session.ts';
 import { NodeStandbyCopier } from '../node-rpc/data/standby-copier.ts';
 import { NodeVolumeCopier } from '../node-rpc/data/volume-copier.ts';
@@ -20,6 +21,7 @@ export function createDataPorts(context: DaemonContext): DataPorts {
       clock: systemClock,
       restic: () => parts.engine?.restic,
     }),
+    keptCopies: keptCopyPort(nodes),
     standbyCopier: new NodeStandbyCopier(nodes),
     volumeCopier: leaderVolumeCopier(context),
   };

@@ -24,6 +24,7 @@ import { ApiSockets } from './container/spec/api-sockets.ts';
 import { SharedMemory } from './container/spec/shared-memory.ts';
 import { Starter } from './container/starter.ts';
 import { deleteVolume, recreateMissing } from './data/install.ts';
+import type { KeptVolumes } from './data/kept/kept-volumes.ts';
 import { BackupJobs } from './data/restic/jobs.ts';
 import { Restic } from './data/restic/restic.ts';
 import { VolumeSnapshots } from './data/snapshot/snapshots.ts';
@@ -164,6 +165,12 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { ...base, run: runOperation, snapshots, staging, volumes },
     { dir: join(stateDir, 'volumes', '.standby') },
   );
+  let kept: KeptVolumes | undefined;
+  const keptVolumes = async (): Promise<KeptVolumes> => {
+    const { keptVolumesOnDisk } = await import('./data/kept/on-disk.ts');
+    kept ??= keptVolumesOnDisk(volumes, components.clock);
+    return kept;
+  };
   const health = new HealthChecks({ ...base, execs, netdriver: components.netdriver });
   const exits = new ExitHandler({ ...base, starter, sandboxes, volumes, health });
   const pauses = new Pauses({ ...base, starter, health });
@@ -197,6 +204,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     restic,
     backupJobs: new BackupJobs({ restic, snapshots, staging, volumes }),
     standbys,
+    keptVolumes,
     volumeTransfers: new VolumeTransfers({ ...base, volumes, staging, seeds: standbys }),
     files,
     attachments,

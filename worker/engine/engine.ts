@@ -26,6 +26,7 @@ import { stopForShutdown } from './container/shutdown.ts';
 import type { AcceptApiConnection } from './container/spec/api-sockets.ts';
 import { statsSample } from './container/stats.ts';
 import { UserCommands } from './container/user-commands.ts';
+import type { KeptVolumes } from './data/kept/kept-volumes.ts';
 import type { BackupJobs } from './data/restic/jobs.ts';
 import type { Restic } from './data/restic/restic.ts';
 import type { VolumeSnapshots } from './data/snapshot/snapshots.ts';
@@ -78,6 +79,8 @@ export class Engine implements EngineApi {
   readonly buildKit: BuildKit;
   readonly snapshots: VolumeSnapshots;
   readonly standbys: VolumeStandbys;
+  /** Loaded on first use. */
+  readonly keptVolumes: () => Promise<KeptVolumes>;
   readonly volumes: Volumes;
   readonly backupJobs: BackupJobs;
   readonly restic: Restic;
@@ -95,6 +98,7 @@ export class Engine implements EngineApi {
     this.builder = builder;
     this.buildKit = this.#parts.buildKit;
     this.snapshots = this.#parts.snapshots;
+    this.keptVolumes = this.#parts.keptVolumes;
     this.standbys = this.#parts.standbys;
     this.volumes = volumes;
     this.backupJobs = this.#parts.backupJobs;

@@ -14,6 +14,7 @@ export { OciRuntimes } from '../runtime/oci/runtimes.ts';
 export type { EngineInit } from './assemble.ts';
 export { FailedStep } from './build/failed-step.ts';
 export { endContainers } from './container/end-containers.ts';
+export type { KeptVolumes } from './data/kept/kept-volumes.ts';
 export { nodeAccess, type RepositoryAccess } from './data/restic/access.ts';
 export type { BackupJobs } from './data/restic/jobs.ts';
 export type { Repository } from './data/restic/repository.ts';

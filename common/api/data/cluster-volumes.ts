@@ -24,6 +24,8 @@ export interface VolumeStatus {
   readonly DataID: string;
   readonly Generation: number;
   readonly State: 'current' | 'moving' | 'stale';
+  /** Set for a volume `NAME.replaced-ID` that no task has used: the volume whose replaced files it has. */
+  readonly KeptCopyOf?: string;
   /** The node with the current copy. Only a manager knows it for a stale copy. */
   readonly Home?: string | undefined;
   /** Who may mount it. Only a manager knows. */

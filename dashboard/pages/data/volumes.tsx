@@ -99,10 +99,11 @@ export function Volumes({ id }: Route) {
   );
 }
 
-function stateOf({ State, MayHaveUniqueWrites }: VolumeCopyObject) {
+function stateOf({ State, KeptCopyOf, MayHaveUniqueWrites }: VolumeCopyObject) {
   return (
     <>
       <Badge {...stateStatus(State)} />
+      {KeptCopyOf && <div class="muted">replaced copy of {KeptCopyOf}</div>}
       {MayHaveUniqueWrites && <div class="muted">may have unique writes</div>}
     </>
   );

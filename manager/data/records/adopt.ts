@@ -2,12 +2,13 @@
 
 import { SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
+import { KeptCause, VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { coverAllCopies } from '../../model/volumes/access.ts';
 import {
   claimVolume,
   includesOwner,
+  markSuperseded,
   restamp,
   updateClaim,
   usesOf,
@@ -60,7 +61,7 @@ function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
     tx.find('claim', { volume: chosen.volume }).filter(({ id }) => id !== chosen.id);
   const replaced = replacedCopy(tx, chosen, others());
   for (const claim of replaced ? [chosen, replaced] : [chosen]) requireIdle(tx, claim);
-  const superseded = makeCurrent(tx, chosen, replaced);
+  const superseded = makeCurrent(tx, chosen, replaced, KeptCause.ADOPTION);
   for (const other of others()) {
     // Readers and removed services follow the choice. Single writers keep their separate copies.
     if (hasManyWriters(tx, other)) claimVolume(tx, chosen, other.owners);
@@ -89,7 +90,8 @@ function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
 export function makeCurrent(
   tx: WriteTx,
   chosen: VolumeClaim,
-  replaced?: VolumeClaim,
+  replaced: VolumeClaim | undefined,
+  cause: KeptCause,
 ): VolumeClaim[] {
   updateClaim(tx, chosen.id, { isRestored: true, isReleased: false, isReplaced: false });
   coverAllCopies(tx, chosen.volume);
@@ -115,7 +117,7 @@ export function makeCurrent(
   const generation = step + Math.max(...all.map(highestGeneration));
   restamp(tx, chosen.id, { id, generation, state: State.ACTIVE, transfer: '' });
   if (isOtherData) recordProvenance(tx, chosen.id, { dataIds });
-  for (const one of superseded) restamp(tx, one.id, { state: State.SUPERSEDED, transfer: '' });
+  for (const one of superseded) markSuperseded(tx, one.id, cause);
   return superseded;
 }
 

@@ -4,6 +4,7 @@ import type {
   RestoredVolumeResponse,
 } from '../../../proto/gen/swarm/control.ts';
 import { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { KeptCause } from '../../../proto/gen/swarm/volumes.ts';
 import { auditChange } from '../../admission/audit.ts';
 import { type ControlContext, requireObject } from '../../admission/write.ts';
 import { raiseRequiredLevel, supportsLevel } from '../../model/nodes/cluster-level.ts';
@@ -59,7 +60,7 @@ function claimRestored(
     return { owners: [], elsewhere: owned.map((other) => claimName(tx, other)) };
   }
   requireIdle(tx, lost);
-  makeCurrent(tx, claim, lost);
+  makeCurrent(tx, claim, lost, KeptCause.IMPORT);
   return { owners: lost.owners, elsewhere: [] };
 }
 

@@ -1,3 +1,4 @@
+import { KEPT_COPIES_FEATURE_LEVEL } from '../../../common/data/kept-copies.ts';
 import { changedStamp, isSameSlot } from '../../../common/data/volume-stamp.ts';
 import {
   type Service,
@@ -5,8 +6,13 @@ import {
   VolumeClaim,
   type VolumeOwner,
 } from '../../../proto/gen/swarm/objects.ts';
-import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import {
+  type KeptCause,
+  type VolumeStamp,
+  VolumeStamp_State,
+} from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { supportsLevel } from '../nodes/cluster-level.ts';
 import {
   firstTask,
   type LocalVolume,
@@ -137,6 +143,11 @@ export function restamp(tx: WriteTx, id: string, change: Partial<VolumeStamp>): 
     desired: { ...(desiredStamp ?? stamp), ...change },
   });
   updateClaim(tx, id, { desiredStamp: desired === stamp ? undefined : desired });
+}
+
+export function markSuperseded(tx: WriteTx, id: string, cause: KeptCause | undefined): void {
+  restamp(tx, id, { state: VolumeStamp_State.SUPERSEDED, transfer: '' });
+  if (supportsLevel(tx, KEPT_COPIES_FEATURE_LEVEL)) updateClaim(tx, id, { supersededBy: cause });
 }
 
 export function updateClaim(tx: WriteTx, id: string, change: Partial<VolumeClaim>): void {

@@ -3,7 +3,11 @@
 import { createHash } from 'node:crypto';
 import { isSameVersion, isStale } from '../../../common/data/volume-stamp.ts';
 import { VolumeMove_Phase as Phase, type VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
-import { VolumeStamp_State as State, type VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
+import {
+  KeptCause,
+  VolumeStamp_State as State,
+  type VolumeStamp,
+} from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { createdAt } from '../meta.ts';
 import { isDown } from '../nodes/nodes.ts';
@@ -12,6 +16,7 @@ import {
   claimVolume,
   handOver,
   includesOwner,
+  markSuperseded,
   ownedCopy,
   restamp,
   updateClaim,
@@ -19,6 +24,7 @@ import {
   without,
 } from './claims.ts';
 import { expectedAfter } from './copies/lineage.ts';
+import { runningPromotion } from './copies/standby.ts';
 import {
   copyState,
   currentCopyOf,
@@ -131,7 +137,8 @@ function supersede(tx: WriteTx, claim: VolumeClaim): void {
   const outranks = (other: VolumeStamp | undefined) =>
     other !== undefined && other.state !== State.INCOMING && other.generation > stamp.generation;
   if (generationsOf(tx, claim).map(stampOf).some(outranks)) {
-    restamp(tx, claim.id, { state: State.SUPERSEDED, transfer: '' });
+    const promotion = runningPromotion(tx.get('protection', claim.volume));
+    markSuperseded(tx, claim.id, promotion && KeptCause.PROMOTION);
   }
 }
 

@@ -1,10 +1,12 @@
 // What the swarm loses with a node.
 
+import { keptCopyOf } from '../../../common/data/kept-copies.ts';
 import { isBindName } from '../../../common/data/volume-stamp.ts';
 import { wording } from '../../../common/remedies/advise.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
 import { isDown } from '../../model/nodes/nodes.ts';
+import { homeCopies } from '../../model/volumes/copies/snapshot-group.ts';
 import { standbyOf } from '../../model/volumes/copies/standby.ts';
 import { homeOf } from '../../model/volumes/copies/standby-home.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
@@ -35,7 +37,16 @@ function holdsData(claim: VolumeClaim): boolean {
   return owners.length > 0 || (!isBindName(volume) && stamp !== undefined);
 }
 
-function describeCopy(tx: ReadTx, { volume, owners }: VolumeClaim): string {
+function describeCopy(tx: ReadTx, { volume, owners, stamp }: VolumeClaim): string {
+  const original = keptCopyOf(stamp);
+  if (original) {
+    const homes = homeCopies(tx, original)
+      .filter((home) => copyState(home) === 'current')
+      .map(({ nodeId }) => nodeName(tx, nodeId));
+    const live =
+      homes.length > 0 ? `the live copy is on ${homes.join(', ')}` : 'it has no live copy';
+    return `${volume}, a replaced copy of volume ${original} (${live})`;
+  }
   const users = [...new Set(owners.map(({ service }) => service))].sort().join(', ');
   const copy = standbyOf(tx, volume)?.copy ? 'the only current copy' : 'the last copy';
   return `${copy} of ${describeData(volume)}${users && ` (used by ${users})`}`;

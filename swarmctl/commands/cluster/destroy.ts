@@ -15,6 +15,7 @@ import {
 import {
   type Contents,
   containerUsing,
+  copyRole,
   keptText,
   readContents,
   settleVolumes,
@@ -196,17 +197,18 @@ function printPlan(context: Context, overview: Overview, { deleteVolumes }: Flag
   const leftovers = [...contents].flatMap(([name, one]) => {
     const fate = deleteVolumes ? 'deleted' : 'kept';
     return [
-      ...one.volumes.map(({ Name }) => [
+      ...one.volumes.map(({ Name, Status }) => [
         name,
         `volume ${Name}`,
         containerUsing(one, Name) ? 'kept' : fate,
+        copyRole(Status),
       ]),
-      ...(one.standbyDirectory ? [[name, 'standby copies', fate]] : []),
-      ...one.containers.map((container) => [name, `container ${container.name}`, 'kept']),
+      ...(one.standbyDirectory ? [[name, 'standby copies', fate, '']] : []),
+      ...one.containers.map((container) => [name, `container ${container.name}`, 'kept', '']),
     ];
   });
   if (leftovers.length > 0)
-    print(context, `${renderTable(['MACHINE', 'CONTENTS', 'AFTERWARDS'], leftovers)}\n`);
+    print(context, `${renderTable(['MACHINE', 'CONTENTS', 'AFTERWARDS', 'STATE'], leftovers)}\n`);
   if (services?.length) {
     const names = truncatedList(services.map(({ Spec }) => Spec.Name).sort(), 10);
     print(context, `This stops ${plural(services.length, 'service')}: ${names}.`);

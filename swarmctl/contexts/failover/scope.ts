@@ -16,6 +16,7 @@ const RULES: readonly (readonly [Rule, string])[] = [
   ['cluster', 'join-token, ca, swarm join-token, swarm ca, swarm update, swarm unlock-key'],
   ['cluster', 'network doctor, network trace, network enlarge'],
   ['cluster', 'volume update, volume adopt, volume release, volume export, volume import'],
+  ['cluster', 'volume kept'],
   ['cluster', 'volume backup, volume restore, volume move, volume moves, volume promote'],
   [namesNoSelf, 'node'],
   [(command) => command.args.length > 0 && namesNoSelf(command), 'node ps'],

@@ -73,7 +73,12 @@ export function runOutcome(run: BackupRunObject): string[] {
     ];
   return Volumes.flatMap(({ Name, BackupID, KeptAs }) => [
     `Restored ${Name} on ${Node?.Name} from backup ${shortBackupId(BackupID)}.`,
-    ...(KeptAs ? [`The replaced data is kept there as volume ${KeptAs}.`] : []),
+    ...(KeptAs
+      ? [
+          `The replaced data is kept there as volume ${KeptAs}.`,
+          `To list or remove such copies: swarmctl volume kept ${Name}`,
+        ]
+      : []),
   ]);
 }
 

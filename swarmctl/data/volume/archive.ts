@@ -132,6 +132,7 @@ async function importVolume(
     const kept = `${Name.slice(0, Name.lastIndexOf('/'))}/${KeptAs}`;
     print(context, `The replaced files are kept as volume ${kept}.`);
     print(context, `To remove it: swarmctl --cluster volume rm ${kept}`);
+    print(context, 'To list all such copies: swarmctl volume kept');
   }
   for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
   if (stop && !detach)

@@ -27,6 +27,7 @@ export function statusColumns<T>(statusOf: (row: T) => ShownStatus): Column<T>[]
 }
 
 export function stateText(state: string, status: ShownStatus): string {
+  if (status.KeptCopyOf && ['current', 'unclaimed'].includes(state)) return 'replaced';
   return status.MayHaveUniqueWrites ? `${state} (may have unique writes)` : state;
 }
 

@@ -188,6 +188,8 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /volume-policies/update': ['admin', 'volume.update'],
   'POST /volumes/prune': ['admin', 'volume.prune'],
   'DELETE /volumes/{id}': ['admin', 'volume.remove'],
+  'GET /kept-copies': ['deploy', 'volume.list-kept', { anyStack: true }],
+  'DELETE /kept-copies/{id}': ['deploy', 'volume.remove-kept', { anyStack: true }],
   'GET /volume-archive': ['admin', 'volume.backup'],
   'PUT /volume-archive': ['admin', 'volume.restore'],
   'POST /volume-claims/adopt': ['admin', 'volume.adopt'],

@@ -7,16 +7,18 @@ import { conflict, invalid, isSwarmError, SwarmError } from '../../../common/bas
 import { newId } from '../../../common/base/ids.ts';
 import { systemRandom } from '../../../common/base/random.ts';
 import { keptName } from '../../../common/data/backups/kept-name.ts';
-import type { ArchiveUpload, HoldVolumeComponents } from '../../../manager/index.ts';
 import {
+  type ArchiveUpload,
   claimName,
   copyOwnership,
   copyState,
+  type HoldVolumeComponents,
   holdVolume,
   importArchive,
   ownerName,
   type ReadTx,
   resolveClaim,
+  settleKeptCopy,
 } from '../../../manager/index.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import { controlFor, stepOrigin } from '../../api/control.ts';
@@ -24,6 +26,7 @@ import { Query } from '../../api/http/query.ts';
 import { clientSignal, streamReply, TAR } from '../../api/http/stream-reply.ts';
 import type { ClusterRouteComponents } from '../../node-rpc/call-route.ts';
 import { ClusterCall } from '../../node-rpc/cluster-call.ts';
+import { keptCopyPort } from '../../node-rpc/data/kept-copies.ts';
 import { transferError } from '../../node-rpc/data/node-session.ts';
 import { readReference } from '../../node-rpc/names.ts';
 import { type ClusterNode, NodeUnreachableError } from '../../node-rpc/nodes.ts';
@@ -187,8 +190,18 @@ class ArchiveCall {
       Name: `${node.name}/${volume}`,
       Owners: owners.map(ownerName),
       Warnings: warnings,
-      KeptAs: keptAs,
+      KeptAs: keptAs && (await this.#settle(keptAs)),
     };
+  }
+
+  #settle(keptAs: string): Promise<string> {
+    const { clock, engines } = this.#components;
+    const { node } = this.#target;
+    const keptCopies = keptCopyPort({ engines: () => engines, nodeName: () => node.name });
+    return settleKeptCopy(
+      { clock, keptCopies, signal: this.#signal, read: (view) => this.#call.manager.read(view) },
+      { nodeId: node.id, volume: keptAs },
+    );
   }
 
   #holdParts(): HoldVolumeComponents {

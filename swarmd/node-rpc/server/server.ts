@@ -2,7 +2,12 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '../../../common/log/logger.ts';
 import type { AcceptLink } from '../../../netdriver/index.ts';
-import type { BackupJobs, VolumeStandbys, VolumeTransfers } from '../../../worker/index.ts';
+import type {
+  BackupJobs,
+  KeptVolumes,
+  VolumeStandbys,
+  VolumeTransfers,
+} from '../../../worker/index.ts';
 import { asRoot, setProxiedRequest } from '../../api/access/caller.ts';
 import { loggedUrl } from '../../api/app.ts';
 import { skipAudit } from '../../api/audit/annotations.ts';
@@ -20,6 +25,7 @@ import {
   FACTS_PATH,
   imageWanted,
   KEEP_ALIVE_MS,
+  KEPT_PATH,
   type KeepImage,
   NETWORK_PATH,
   PROXY_LOGS_PATH,
@@ -31,6 +37,7 @@ import {
 } from '../protocol.ts';
 import { serveBackup } from './backup.ts';
 import { nodeFacts } from './facts.ts';
+import { serveKept } from './kept.ts';
 import { serveProxy } from './proxy.ts';
 import { serveStandby } from './standby.ts';
 import { serveTracer } from './tracer.ts';
@@ -71,6 +78,7 @@ export interface NodeApiServerComponents {
   readonly keepImage: KeepImage;
   readonly audit?: AuditLog | undefined;
   readonly backupJobs?: BackupJobs;
+  readonly keptVolumes?: () => Promise<KeptVolumes>;
   readonly standbys?: VolumeStandbys;
   readonly volumeTransfers?: VolumeTransfers;
 }
@@ -118,7 +126,8 @@ export class NodeApiServer {
 
   #handle(request: IncomingMessage, response: ServerResponse): void {
     const { method, url = '', headers, socket } = request;
-    const { backupJobs, logger, node, route, standbys, volumeTransfers } = this.#components;
+    const { backupJobs, keptVolumes, logger, node, route, standbys, volumeTransfers } =
+      this.#components;
     const manager = this.#managers.get(socket);
     const [path = '', query] = withoutVersion(url).split('?');
     const isForProxy = path === PROXY_STATS_PATH || path === PROXY_LOGS_PATH;
@@ -147,6 +156,10 @@ export class NodeApiServer {
         request,
         response,
       );
+      return;
+    }
+    if (path === KEPT_PATH && keptVolumes) {
+      void serveKept({ node, keptVolumes }, request, response);
       return;
     }
     if (isForProxy) {

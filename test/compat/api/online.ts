@@ -53,6 +53,7 @@ export async function observeOnline(checkout?: string): Promise<string[]> {
     if (hasClusterApi) {
       await cluster.readRoutes();
       await readEngineObjects(cluster);
+      if (cluster.hasRoute('GET /kept-copies')) await cluster.must('GET /kept-copies');
       if (cluster.hasRoute('GET /stacks/:id/volumes'))
         await cluster.must('GET /stacks/{shop}/volumes');
       await diagnoseHealthy(cluster);

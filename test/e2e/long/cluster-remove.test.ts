@@ -85,7 +85,7 @@ describe('cluster remove and destroy', { skip: noLab }, () => {
     const partial = await cluster(laptop, 'destroy --yes prod', 1);
     t.diagnostic(partial);
     assert.match(partial, /have not left cluster prod:\n +root@vm1: (unreachable|.* timed out)/);
-    assert.match(partial, new RegExp(`shop_db +current +${VOLUME}`));
+    assert.match(partial, new RegExp(`shop_db +live +${VOLUME}`));
     assert.equal(dbLog(home), `${log}stop\n`);
     await inNetwork(vm1, 'ip link set eth0 up');
     await inNetwork(vm1, 'ip route replace default via 192.168.77.1');

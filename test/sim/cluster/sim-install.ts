@@ -5,16 +5,13 @@ import { keptName } from '../../../common/data/backups/kept-name.ts';
 import type { SnapshotSource } from '../../../common/data/backups/snapshot.ts';
 import { dataVersionOf, hasLostMost } from '../../../common/data/lineage.ts';
 import {
+  KeptCause,
   type KeptCopy,
   KeptCopy_Reason as Reason,
   type VolumeStamp,
 } from '../../../proto/gen/swarm/volumes.ts';
 import type { CopySource } from '../../../worker/engine/data/install-rules.ts';
-import {
-  isContained,
-  keptInPlaceOf,
-  stampInstalled,
-} from '../../../worker/engine/data/install-rules.ts';
+import { causeOf, isContained, stampInstalled } from '../../../worker/engine/data/install-rules.ts';
 import { checkActive } from '../../../worker/engine/volume/stamp-rules.ts';
 import type { FakeVolumes } from '../../unit/worker/agent/fake-volumes.ts';
 import { FILE_BYTES } from './sim-volumes.ts';
@@ -64,6 +61,7 @@ export async function installCopies(
       reason: isAncestor ? Reason.EMPTIED : Reason.DIVERGED,
       version: own && dataVersionOf(own),
       backupId: '',
+      cause: causeOf(source),
     });
     disk.contents.delete(name);
   }
@@ -88,11 +86,15 @@ export async function keepStandbyCopy(
   }: { name: string; snapshotId: string; stamp: VolumeStamp; data: readonly string[] },
   reason: Reason,
 ): Promise<void> {
-  const kept = { volume: name, reason, version: dataVersionOf(stamp), backupId: '' };
-  const replaced = keptInPlaceOf(disk, kept);
-  if (!replaced || data.length === 0) return;
+  const kept = {
+    volume: name,
+    reason,
+    version: dataVersionOf(stamp),
+    backupId: '',
+    cause: KeptCause.STANDBY,
+  };
+  if (data.length === 0) return;
   await keep(disk, keptName(name, snapshotId), data, kept);
-  for (const older of replaced) await disk.remove(older, true);
 }
 
 async function keep(

@@ -233,7 +233,8 @@ testCases('backup runs', [
   {
     args: backup('restore db --yes'),
     routes: resuming(1, [...crashes(BEFORE), task('starting')], [task('running')]),
-    stdout: /kept there as volume db-old\.\npg\.1: starting\nRunning: pg\.1\.\n$/,
+    stdout:
+      /kept there as volume db-old\.\n.*volume kept \w+\npg\.1: starting\nRunning: pg\.1\.\n$/,
   },
   { args: backup('restore scaled-to-0 -qy'), routes: resuming(0, []) },
   {

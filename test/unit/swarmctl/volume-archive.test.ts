@@ -51,6 +51,7 @@ for (const name of ['import', 'restore']) {
       'Imported a/data.',
       'The replaced files are kept as volume a/data.replaced-1.',
       'To remove it: swarmctl --cluster volume rm a/data.replaced-1',
+      'To list all such copies: swarmctl volume kept',
     ]);
     assert.equal(code, 0);
   });

@@ -1,6 +1,7 @@
 // The decisions of install.ts.
 
 import { conflict } from '../../../common/base/errors.ts';
+import { keptCopyOf } from '../../../common/data/kept-copies.ts';
 import type { CopyVersion } from '../../../common/data/lineage.ts';
 import {
   dataVersionOf,
@@ -11,7 +12,7 @@ import {
 } from '../../../common/data/lineage.ts';
 import {
   type DataSize,
-  type KeptCopy,
+  KeptCause,
   type Lineage,
   KeptCopy_Reason as Reason,
   VolumeStamp_State as State,
@@ -38,7 +39,11 @@ export type CopySource =
       readonly generation: number;
       readonly sharesFiles: boolean;
     }
-  | { readonly kind: 'backup'; readonly lineage?: Lineage | undefined };
+  | {
+      readonly kind: 'backup';
+      readonly lineage?: Lineage | undefined;
+      readonly isArchive?: boolean;
+    };
 
 /** The state that is to take the place of a standby copy. */
 export interface StandbySuccessor extends CopyVersion {
@@ -61,6 +66,11 @@ export function isContained(
     source.sharesFiles ||
     (own?.state === State.MOVED && own.id === id && own.generation < generation)
   );
+}
+
+export function causeOf(source: CopySource): KeptCause {
+  if (source.kind === 'backup') return source.isArchive ? KeptCause.IMPORT : KeptCause.RESTORE;
+  return source.kind === 'move' ? KeptCause.MOVE : KeptCause.PROMOTION;
 }
 
 /** Runs `swap` with the stamp of the installed copy. */
@@ -110,28 +120,20 @@ export function standbyReason(
   if (isUncounted && version.dataId === successor.dataId) return undefined;
   const reason = reasonToKeep(version, successor, successor.mayShrink);
   if (reason === undefined) return undefined;
-  return keptInPlaceOf(volumes, { volume: standby.name, reason, version, backupId: '' }) && reason;
+  return reason === Reason.EMPTIED && hasFullerCopy(volumes, standby.name, version)
+    ? undefined
+    : reason;
 }
 
 type KeptVolumes = Pick<VolumesApi, 'list' | 'stampOf' | 'users'>;
 
-/** The kept volumes that `kept` makes redundant. Undefined if one of them makes it so. */
-export function keptInPlaceOf(
-  volumes: KeptVolumes,
-  { volume, reason, version }: KeptCopy,
-): string[] | undefined {
-  if (reason !== Reason.EMPTIED || !version) return [];
-  const older = volumes.list().flatMap(({ name }) => {
-    const { kept, users = [] } = volumes.stampOf(name) ?? {};
-    const isRival = kept?.volume === volume && kept.reason === reason && kept.version;
-    // A volume that a user has put to use is no longer a copy.
-    const isUnused = users.length + volumes.users(name).length === 0;
-    const isEarlier = isRival && isRival.lineage?.snapshots !== version.lineage?.snapshots;
-    return isEarlier && isUnused && descends(version, isRival) === 'yes'
-      ? [{ name, version: isRival }]
-      : [];
+/** Whether an earlier loss has left a fuller copy than `version`. A queue would otherwise leave one each time it drains. */
+function hasFullerCopy(volumes: KeptVolumes, volume: string, version: CopyVersion): boolean {
+  return volumes.list().some(({ name }) => {
+    const stamp = volumes.stampOf(name);
+    const full = stamp?.kept?.reason === Reason.EMPTIED && stamp.kept.version;
+    if (!full || keptCopyOf(stamp) !== volume || volumes.users(name).length > 0) return false;
+    const isEarlier = full.lineage?.snapshots !== version.lineage?.snapshots;
+    return isEarlier && descends(version, full) === 'yes' && !isAsFull(version, full);
   });
-  return older.every((one) => isAsFull(version, one.version))
-    ? older.map(({ name }) => name)
-    : undefined;
 }

@@ -10,6 +10,7 @@ import { dataVersionOf, hasLostMost, withScaledPeak } from '../../../common/data
 import { syncDirectory } from '../../../common/system/storage/atomic-file.ts';
 import {
   type DataSize,
+  KeptCause,
   type KeptCopy,
   KeptCopy_Reason as Reason,
   type VolumeStamp,
@@ -21,7 +22,8 @@ import { checkVolumeName } from '../names.ts';
 import type { DeleteReason, VolumeInfo, VolumeTable } from '../volume/types.ts';
 import { inheritWriterNames } from '../volume/writer-names.ts';
 import type { CopySource } from './install-rules.ts';
-import { isContained, keptInPlaceOf, stampInstalled } from './install-rules.ts';
+import { causeOf, isContained, stampInstalled } from './install-rules.ts';
+import { checkKeptRemoval } from './kept/rules.ts';
 import { dataPath } from './transfer/staged-index.ts';
 import { runOperation } from './transfer/transfer-process.ts';
 
@@ -90,6 +92,7 @@ export async function install(volumes: VolumeTable, copies: readonly StagedCopy[
       reason: isAncestor ? Reason.EMPTIED : Reason.DIVERGED,
       version: own && dataVersionOf(own),
       backupId: '',
+      cause: causeOf(source),
     };
     const path = volumes.inspect(name).mountpoint;
     await keep(volumes, { path, keptAs, kept, stack: stack ?? own?.origin?.stack });
@@ -97,25 +100,26 @@ export async function install(volumes: VolumeTable, copies: readonly StagedCopy[
   for (const copy of measured) await swapIn(volumes, copy);
 }
 
-/**
- * Turns a standby copy into the volume `NAME.replaced-ID`. Of the copies that are kept because the
- * volume was emptied, only the fullest stays. Returns whether it has moved the files.
- */
+/** Turns a standby copy into the volume `NAME.replaced-ID`. Returns whether it has moved the files. */
 export async function keepStandby(
   volumes: VolumeTable,
   { name, path, snapshotId, stamp }: RetiredCopy,
   reason: Reason,
 ): Promise<boolean> {
-  const kept = { volume: name, reason, version: dataVersionOf(stamp), backupId: '' };
-  const replaced = keptInPlaceOf(volumes, kept);
-  if (!replaced || !(await hasEntries(path))) return false;
+  const kept = {
+    volume: name,
+    reason,
+    version: dataVersionOf(stamp),
+    backupId: '',
+    cause: KeptCause.STANDBY,
+  };
+  if (!(await hasEntries(path))) return false;
   await keep(volumes, {
     path,
     kept,
     keptAs: keptName(name, snapshotId),
     stack: stamp.origin?.stack,
   });
-  for (const older of replaced) await volumes.remove(older, true, 'replaced');
   return true;
 }
 
@@ -128,6 +132,7 @@ export async function deleteVolume(
 ): Promise<void> {
   if (reason === 'unused' && !volumes.stamps.isPrunable(name, labels))
     throw conflict(`volume ${name} may have data that exists nowhere else`);
+  if (typeof reason === 'object') checkKeptRemoval(name, volumes.stampOf(name), reason);
   await forget();
   const parent = HeldFile.at(volumes.dir);
   await removeTree(parent, name).finally(() => parent.close());
@@ -208,8 +213,12 @@ async function keep(
   await requireVacant(volumes, kept.volume, keptAs);
   await volumes.whileUnused(keptAs, async () => {
     const labels: Record<string, string> = stack ? { [STACK_LABEL]: stack } : {};
-    const { mountpoint } = await volumes.create({ name: keptAs, labels, isProvisional: true });
-    await volumes.stamps.separate(keptAs, kept);
+    const { createdAt, mountpoint } = await volumes.create({
+      name: keptAs,
+      labels,
+      isProvisional: true,
+    });
+    await volumes.stamps.separate(keptAs, { ...kept, keptAtMs: Math.floor(createdAt) });
     await rename(path, mountpoint);
     for (const dir of [volumes.directoryOf(keptAs), dirname(path)]) await syncDirectory(dir);
   });

@@ -36,6 +36,11 @@ interface SendArguments extends Pick<SendOptions, 'dir' | 'isFinal' | 'origin'> 
 export const OPERATIONS = {
   summarize: async ({ dir }: { dir: string }) => summarize(dir),
 
+  async scan({ dir, withContent }: { dir: string; withContent: boolean }) {
+    const { scanTree } = await import('./kept/scan-tree.ts');
+    return scanTree(dir, withContent);
+  },
+
   rebuildIndex: ({ hasProbes, staging }: { staging: string; hasProbes: boolean }) =>
     rebuildIndex(staging, hasProbes),
 

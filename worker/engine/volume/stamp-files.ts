@@ -36,7 +36,7 @@ import type { DiskReserve } from '../disk/reserve.ts';
 import type { StampEntry } from './stamp-rules.ts';
 import type { Presence, StampStorage } from './stamp-table.ts';
 
-const STAMP_FILE = 'stamp.json';
+export const STAMP_FILE = 'stamp.json';
 /** syncfs(2) also waits for the containers' dirty pages, so it pays only for many stamps. */
 const SINGLE_SYNCS_MAX = 64;
 
@@ -84,6 +84,8 @@ export const STAMP_SHAPE = object<VolumeStamp>({
       reason: oneOf(Reason.DIVERGED, Reason.UNKNOWN, Reason.EMPTIED),
       version: optional(object({ dataId: string, generation: number, lineage: LINEAGE_SHAPE })),
       backupId: string,
+      cause: optional(number),
+      keptAtMs: optional(number),
     }),
   ),
   lastWriteMs: optional(number),

@@ -203,6 +203,15 @@ export class StampTable {
     );
   }
 
+  /** A kept copy takes over the time of a newer duplicate, so that a removal by age spares it. Never fails. */
+  noteKeptAt(name: string, keptAtMs: number): Promise<void> {
+    return this.#note(name, (stamp) =>
+      stamp.kept && keptAtMs > (stamp.kept.keptAtMs ?? 0)
+        ? { ...stamp, kept: { ...stamp.kept, keptAtMs } }
+        : stamp,
+    );
+  }
+
   /** Records a use that has happened. Never fails, since the container runs either way. */
   use(use: StampUse): Promise<void> {
     return this.#locks.run(use.name, () => this.#use(use));

@@ -28,7 +28,18 @@ export interface WriterName {
 }
 
 /** A user named the volume or its container; its stamp shows that nothing needs it; or another copy has its files. */
-export type DeleteReason = 'named' | 'unused' | 'replaced';
+export type DeleteReason = 'named' | 'unused' | 'replaced' | KeptDeleteReason;
+
+/** A user has confirmed the kept copy with this stamp, or a copy that stays has the same files. */
+export type KeptDeleteReason =
+  | { readonly kind: 'confirmed'; readonly stamp: VolumeStamp }
+  | {
+      readonly kind: 'duplicate';
+      readonly stamp: VolumeStamp;
+      readonly digest: string;
+      readonly originalDigest: string;
+      readonly isOriginalPinned: () => boolean;
+    };
 
 export interface VolumesApi {
   readonly stamps: StampTable;

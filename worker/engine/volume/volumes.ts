@@ -77,6 +77,7 @@ export class Volumes implements VolumeTable {
   readonly #mountedBy = new Map<string, Set<string>>();
   /** By volume: the end of its `whileUnused`. */
   readonly #locks = new Map<string, Promise<unknown>>();
+  readonly #pinned = new Set<string>();
   /** A new volume of the same name waits for these, which would delete its stamp and files. */
   readonly #removals = new Map<string, Promise<unknown>>();
 
@@ -222,6 +223,14 @@ export class Volumes implements VolumeTable {
     return result;
   }
 
+  /** Like `whileUnused`, for background work: a removal waits for it instead of failing. */
+  whilePinned<T>(name: string, action: () => Promise<T>): Promise<T> {
+    return this.whileUnused(name, () => {
+      this.#pinned.add(name);
+      return action().finally(() => this.#pinned.delete(name));
+    });
+  }
+
   async prepare(volume: VolumeInfo, dir: string, entry: StampEntry): Promise<void> {
     await this.#stampFiles.stage(dir, volume.name, entry);
     await this.#components.database.putVolume(volume);
@@ -254,6 +263,7 @@ export class Volumes implements VolumeTable {
 
   async remove(name: string, force: boolean, reason: DeleteReason = 'named'): Promise<void> {
     await this.#components.reserve.freeSpace({ spared: 0 });
+    while (this.#pinned.has(name)) await this.#locks.get(name);
     if (force && !this.#volumes.has(name)) return;
     const volume = this.inspect(name);
     const users = this.users(name);
@@ -287,7 +297,7 @@ export class Volumes implements VolumeTable {
   }
 
   users(name: string): readonly string[] {
-    const transfer = this.#locks.has(name) ? ['volume transfer'] : [];
+    const transfer = this.#locks.has(name) && !this.#pinned.has(name) ? ['volume transfer'] : [];
     return [
       ...new Set([...this.#components.users(name), ...this.#devices.users(name), ...transfer]),
     ];

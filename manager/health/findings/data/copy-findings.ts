@@ -15,9 +15,9 @@ import {
   fullBackupOf,
   fullVolumesOf,
   hasOwnWrites,
+  hasUnacceptedLoss,
   importCommand,
   isEmptiedSince,
-  isLossAccepted,
   keptVolumesOf,
 } from '../../../model/volumes/copies/lineage.ts';
 import { homeCopies } from '../../../model/volumes/copies/snapshot-group.ts';
@@ -85,7 +85,7 @@ export function copyProblems(tx: ReadTx, volume: string): Problem[] {
 function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
   const { volume } = home;
   const { standby } = tx.get('protection', volume) ?? {};
-  if (copyState(home) !== 'current' || isLossAccepted(tx, home)) return undefined;
+  if (copyState(home) !== 'current' || !hasUnacceptedLoss(tx, home)) return undefined;
   const [[kept], backup] = [fullVolumesOf(tx, home), fullBackupOf(tx, home)];
   const copies = [
     kept && { ...kept.stamp?.kept?.version, remedy: `run "${importCommand(tx, kept, home)}"` },
@@ -106,7 +106,6 @@ function emptied(tx: ReadTx, home: VolumeClaim): Problem | undefined {
       ({ remedy, files, bytes }) =>
         advise`${remedy} for ${plural(files, 'file')}, ${humanSize(bytes)}`,
     );
-  if (remedies.length === 0) return undefined;
   return {
     kind: 'volume-emptied',
     severity: 'warning',
@@ -141,7 +140,7 @@ function keptVolume(tx: ReadTx, claim: VolumeClaim): Problem {
     severity: 'info',
     summary: `${name} is a copy of volume ${volume} ${WHY_KEPT[reason]}`,
     details: [],
-    advice: `It stays until you run "swarmctl --cluster volume rm ${name}".`,
+    advice: `To remove it: "swarmctl volume kept --remove ${name}". To list all such copies: "swarmctl volume kept".`,
   };
 }
 

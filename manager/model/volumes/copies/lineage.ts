@@ -85,12 +85,15 @@ export function keptVolumesOf(tx: ReadTx, volume: string): VolumeClaim[] {
     );
 }
 
-/** Those of them that are the last full copy of what `home` has lost. */
+/** Those of them that are full copies of what `home` has lost, newest first. */
 export function fullVolumesOf(tx: ReadTx, home: VolumeClaim): VolumeClaim[] {
-  return keptVolumesOf(tx, home.volume).filter(
-    ({ stamp }) =>
-      stamp?.kept?.reason === Reason.EMPTIED && isEmptiedSince(tx, home, stamp.kept.version),
-  );
+  const count = ({ stamp }: VolumeClaim) => stamp?.kept?.version?.lineage?.snapshots ?? 0;
+  return keptVolumesOf(tx, home.volume)
+    .filter(
+      ({ stamp }) =>
+        stamp?.kept?.reason === Reason.EMPTIED && isEmptiedSince(tx, home, stamp.kept.version),
+    )
+    .sort((a, b) => count(b) - count(a));
 }
 
 /** The last full backup of what `home` has lost. */
@@ -98,6 +101,17 @@ export function fullBackupOf(tx: ReadTx, home: VolumeClaim): KeptCopy | undefine
   const { kept = [], last } = tx.get('protection', home.volume)?.backups ?? {};
   return [...kept.filter(({ reason }) => reason === Reason.EMPTIED), last].find((one) =>
     isEmptiedSince(tx, home, one?.version),
+  );
+}
+
+/** Whether `home` was emptied, a full copy exists, and no user has accepted the loss. */
+export function hasUnacceptedLoss(tx: ReadTx, home: VolumeClaim): boolean {
+  const { standby } = tx.get('protection', home.volume) ?? {};
+  if (isLossAccepted(tx, home)) return false;
+  return (
+    fullVolumesOf(tx, home).length > 0 ||
+    isEmptiedSince(tx, home, standby?.copy) ||
+    fullBackupOf(tx, home) !== undefined
   );
 }
 

@@ -21,7 +21,7 @@ systemctl start swarmd && exit $status
 export interface LocalVolume {
   readonly Name: string;
   readonly Mountpoint: string;
-  readonly Status?: Pick<VolumeStatus, 'State'>;
+  readonly Status?: Pick<VolumeStatus, 'State' | 'KeptCopyOf'>;
 }
 
 export interface Contents {
@@ -78,10 +78,16 @@ export async function settleVolumes(machine: Machine, deletes: boolean): Promise
   return eventually(() => readContents(machine));
 }
 
+/** Tells the live copy of a volume from the others. Empty for an anonymous volume. */
+export function copyRole(status: LocalVolume['Status']): string {
+  if (status?.KeptCopyOf) return `replaced copy of ${status.KeptCopyOf}`;
+  return status?.State === 'current' ? 'live' : (status?.State ?? '');
+}
+
 /** Where the kept volumes are, by machine. Empty if there is none. */
 export function keptText(machines: ReadonlyMap<string, Contents>): string {
   const rows = [...machines].flatMap(([name, { volumes, standbyDirectory }]) => [
-    ...volumes.map(({ Name, Mountpoint, Status }) => [name, Name, Status?.State ?? '', Mountpoint]),
+    ...volumes.map(({ Name, Mountpoint, Status }) => [name, Name, copyRole(Status), Mountpoint]),
     ...(standbyDirectory ? [[name, '(standby copies)', '', standbyDirectory]] : []),
   ]);
   if (rows.length === 0) return '';

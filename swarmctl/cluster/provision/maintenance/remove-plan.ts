@@ -265,6 +265,22 @@ function globalUsersOf(copy: VolumeCopyObject, { services }: RemovalSurvey): str
   return (copy.Users ?? []).filter((name) => services.includes(name));
 }
 
+/** Says which copy of the volume is the live one. */
+function liveCopyText(
+  { Home, KeptCopyOf, State }: VolumeCopyObject,
+  { copies, drain }: RemovalSurvey,
+): string {
+  if (!KeptCopyOf && State !== 'stale')
+    return ['owned', 'unclaimed'].includes(State) ? '; this is the live copy' : '';
+  if (drain.some((step) => step.Name === `volume ${KeptCopyOf}` && !isBlocked(step)))
+    return '; the live copy moves to another node';
+  const homes = KeptCopyOf
+    ? copies.filter((one) => one.Name === KeptCopyOf).map((one) => one.Home)
+    : [Home];
+  const names = [...new Set(homes)].filter(Boolean).join(', ');
+  return names ? `; the live copy is on ${names}` : '; there is no live copy';
+}
+
 function* leftovers(survey: RemovalSurvey, options: RemovalOptions): Iterable<[string, string]> {
   const { target, drain, copies, contents, images } = survey;
   const fate = options.deleteVolumes ? 'deleted' : 'kept';
@@ -282,7 +298,9 @@ function* leftovers(survey: RemovalSurvey, options: RemovalOptions): Iterable<[s
     let role = users.length > 0 ? `this node's data of ${users.join(', ')}` : 'no service uses it';
     if (moves) role = 'a stale copy after its move';
     else if (copy?.State === 'stale') role = 'a stale copy';
+    else if (copy?.KeptCopyOf) role = `a replaced copy of ${copy.KeptCopyOf}`;
     if (copy?.MayHaveUniqueWrites) role += ', which may have unique writes';
+    if (copy && !moves) role += liveCopyText(copy, survey);
     yield [
       `volume ${name}`,
       container ? `kept: container ${container} uses it` : `${fate}: ${role}`,

@@ -80,7 +80,7 @@ const images = fieldsOf<ReturnType<typeof imageSummary | typeof imageManifests>>
   },
 });
 
-const volumeStatus = 'DataID Generation State Home Users Writers MayHaveUniqueWrites';
+const volumeStatus = 'DataID Generation State Home Users Writers MayHaveUniqueWrites KeptCopyOf';
 const volumeOwner = 'Stack SharedWith Detached';
 export const volumeProtection = fieldsOf<VolumeProtectionObject>()({
   $: 'Volume Home Group Assigned',

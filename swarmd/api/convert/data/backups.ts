@@ -106,7 +106,10 @@ function keptUntil(tx: ReadTx, backup: BackupObject, now: number): string | unde
 }
 
 /** `caller` is undefined for an admin. */
-export function backupRunToApi(tx: ReadTx, run: BackupRun, caller?: Caller): BackupRunObject {
+export function backupRunToApi(tx: ReadTx, stored: BackupRun, caller?: Caller): BackupRunObject {
+  // Clients print the names of a restore's kept copies when it ends, so those must be final by then.
+  const isComparing = stored.volumes.some((volume) => volume.isComparing);
+  const run = isComparing ? { ...stored, phase: Phase.INSTALLING, finishedAt: undefined } : stored;
   const restored = run.type === Type.RESTORE ? run.volumes.map(({ name }) => name) : [];
   const removed = run.named.map(({ id, volume }) => ({
     name: volume,

@@ -3,6 +3,7 @@ import type {
   VolumeCopyState,
   VolumeStatus,
 } from '../../../../common/api/data/cluster-volumes.ts';
+import { keptCopyOf } from '../../../../common/data/kept-copies.ts';
 import { isBindName, isSameSlot, isStale } from '../../../../common/data/volume-stamp.ts';
 import {
   claimId,
@@ -24,12 +25,14 @@ import { nonEmptyList } from '../common.ts';
 import { copyProtection } from './volume-protection.ts';
 
 export function volumeStatusToApi(stamp: VolumeStamp, home: string | undefined): VolumeStatus {
+  const KeptCopyOf = keptCopyOf(stamp);
   const inactive = isStale(stamp) ? 'stale' : 'moving';
   return {
     DataID: stamp.id,
     Generation: stamp.generation,
     State: stamp.state === State.ACTIVE ? 'current' : inactive,
     Home: home,
+    ...(KeptCopyOf && { KeptCopyOf }),
     // Slot 0 is a global service, or the first task of a job.
     Users: stamp.users.map((user) => (user.slot > 0 ? ownerName(user) : user.service)),
     ...(stamp.state === State.SUPERSEDED && { MayHaveUniqueWrites: true }),

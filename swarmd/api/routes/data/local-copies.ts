@@ -1,3 +1,4 @@
+import { keptCopyOf } from '../../../../common/data/kept-copies.ts';
 import { isBindName, isStale } from '../../../../common/data/volume-stamp.ts';
 import type { ApiComponents } from '../../components.ts';
 
@@ -10,6 +11,8 @@ export async function localCopyWarnings({
   const { volumes } = node.engine;
   const homes = volumes.stamps.inventory().flatMap(({ name, stamp }) => {
     if (!stamp || stamp.isRemote || isStale(stamp) || volumes.stamps.missing.has(name)) return [];
+    if (keptCopyOf(stamp))
+      return `${hostname} has ${name}, a replaced copy of volume ${keptCopyOf(stamp)} and not the live one: see "swarmctl volume kept" on a manager`;
     const users = [...new Set(stamp.users.map(({ service }) => service))].sort().join(', ');
     const used = users && ` (used by ${users})`;
     if (!isBindName(name))

@@ -99,7 +99,13 @@ export class VolumeBackups {
         await this.#checkReplaceable(ref);
         const { labels } = volumes.has(volume) ? volumes.inspect(volume) : staged;
         await install(volumes, [
-          { name: volume, dir: staging, labels, keptAs, source: { kind: 'backup' } },
+          {
+            name: volume,
+            dir: staging,
+            labels,
+            keptAs,
+            source: { kind: 'backup', isArchive: true },
+          },
         ]);
       });
       await this.#staging.discard(key);

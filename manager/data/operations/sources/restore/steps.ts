@@ -8,6 +8,7 @@ import {
   type RunVolume,
 } from '../../../../../proto/gen/swarm/backups.ts';
 import type { VolumeClaim } from '../../../../../proto/gen/swarm/objects.ts';
+import { KeptCause } from '../../../../../proto/gen/swarm/volumes.ts';
 import { requireObject } from '../../../../admission/write.ts';
 import { nodeName } from '../../../../model/nodes/node-name.ts';
 import { indexMounts } from '../../../../model/volumes/access.ts';
@@ -28,6 +29,7 @@ import { copiesOfRun, endRun, namesOf } from '../../../backups/records.ts';
 import { requireUp } from '../../../holds/checks.ts';
 import { fenceTasks } from '../../../holds/fence.ts';
 import { createHold, releaseHold } from '../../../holds/holds.ts';
+import { originalsFor } from '../../../kept/duplicates.ts';
 import { makeCurrent } from '../../../records/adopt.ts';
 import { markRestored } from '../../../records/restored-volumes.ts';
 import { chooseNode, homesOf, isInPlace, isMisplaced, mountersOf } from './placement.ts';
@@ -164,7 +166,12 @@ export function completeRestore(
     if (volume.isAtHome && !volume.keptAs)
       keepStandbys(tx, volume.name, tx.get('claim', claimId(run.nodeId, volume.name))?.stamp);
   }
-  endRun(tx, { ...run, volumes, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
+  const compared = volumes.map((volume) =>
+    originalsFor(tx, claimId(run.nodeId, volume.keptAs)).length > 0
+      ? { ...volume, isComparing: true }
+      : volume,
+  );
+  endRun(tx, { ...run, volumes: compared, warnings }, { phase: Phase.COMPLETED, error: '' }, now);
 }
 
 /** Fails the run, unless that would start tasks without their data: then it stays to be retried. */
@@ -231,7 +238,7 @@ function claimCopy(tx: WriteTx, { nodeId, copyOf }: BackupRun, volume: RunVolume
   const claim = markRestored(tx, copy);
   const [former] = narrow(elsewhere, (home) => !isAvailable(tx, home));
   if (!former || copyOf || volume.isAtHome || !isInPlace(volume)) return [];
-  const superseded = makeCurrent(tx, claim, former);
+  const superseded = makeCurrent(tx, claim, former, KeptCause.RESTORE);
   fenceTasks(tx, former);
   // The lost node may have installed the next generation without reporting it.
   const { generation = 0 } = stampOf(requireObject(tx, 'claim', claim.id)) ?? {};

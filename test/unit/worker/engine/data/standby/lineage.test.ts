@@ -29,7 +29,7 @@ async function filledPair(t: TestContext) {
   return { ...pair, ...helpers };
 }
 
-test('an emptied home leaves one kept copy, the fullest', AS_ROOT, async (t) => {
+test('an emptied home leaves a kept copy unless a fuller one exists', AS_ROOT, async (t) => {
   const { a, empty, fill, kept, standbyTrees, sync, trees } = await filledPair(t);
   const cycle = async (count: number, text: string) => {
     fill(count, text);
@@ -41,7 +41,7 @@ test('an emptied home leaves one kept copy, the fullest', AS_ROOT, async (t) => 
   };
   assert.deepEqual(await cycle(10, 'first'), ['EMPTIED 10 first']);
   assert.deepEqual(await cycle(8, 'smaller'), ['EMPTIED 10 first']);
-  assert.deepEqual(await cycle(12, 'larger'), ['EMPTIED 12 larger']);
+  assert.deepEqual(await cycle(12, 'larger'), ['EMPTIED 10 first', 'EMPTIED 12 larger']);
 });
 
 test(

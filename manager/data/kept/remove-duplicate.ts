@@ -1,0 +1,101 @@
+// Proves that a kept copy is a duplicate, and removes it. See docs/internals/volumes.md#kept-copies.
+
+import { conflict, isSwarmError } from '../../../common/base/errors.ts';
+import type { KeptScan } from '../../../common/data/kept-copies.ts';
+import { claimId } from '../../model/volumes/claims.ts';
+import type { Copy } from '../holds/holds.ts';
+import { FILES_TIMEOUT_MS, type KeptContext, onNode, WALK_TIMEOUT_MS } from './context.ts';
+import { originalsFor } from './duplicates.ts';
+import { type KeptRecord, keptRecord, refOf } from './inventory.ts';
+
+/** Runs before the removal, whose answer may be lost. It prevents the removal by throwing. */
+type OnProven = (original: KeptRecord) => unknown;
+
+/** For a command that has yet to print the name of the copy that it kept. Returns the name to print, and never rejects. */
+export async function settleKeptCopy(
+  context: KeptContext,
+  { nodeId, volume }: Copy,
+): Promise<string> {
+  let name = volume;
+  await removeIfDuplicate(context, claimId(nodeId, volume), (original) => {
+    name = original.name;
+  }).catch(() => undefined);
+  return name;
+}
+
+/** Returns the copy that stays in its place, if any. */
+export async function removeIfDuplicate(
+  context: KeptContext,
+  id: string,
+  onProven?: OnProven,
+): Promise<KeptRecord | undefined> {
+  const { copy, originals } = await context.read((tx) => ({
+    copy: keptRecord(tx, tx.get('claim', id)),
+    originals: originalsFor(tx, id),
+  }));
+  const own = copy && originals.length > 0 && (await scan(context, copy, false));
+  if (!own) return undefined;
+  let { digest } = own;
+  for (const original of originals) {
+    const other = await scan(context, original, false);
+    if (other?.layout !== own.layout) continue;
+    digest ||= (await scan(context, copy, true))?.digest ?? '';
+    if (!digest) return undefined;
+    if (digest !== (other.digest || (await scan(context, original, true))?.digest)) continue;
+    await removeWhilePinned(context, copy, original, onProven);
+    return original;
+  }
+  return undefined;
+}
+
+async function removeWhilePinned(
+  context: KeptContext,
+  copy: KeptRecord,
+  original: KeptRecord,
+  onProven?: OnProven,
+): Promise<void> {
+  const own = await scan(context, copy, false);
+  const { nodeId } = original.claim;
+  const pinId = `${copy.id}/${own?.scannedAtMs}`;
+  const pinned = await onNode(context, nodeId, WALK_TIMEOUT_MS, (node) =>
+    node.pin(refOf(original), pinId, copy.stamp.kept?.keptAtMs ?? 0),
+  );
+  const unpin = () =>
+    onNode(context, nodeId, WALK_TIMEOUT_MS, (node) => node.unpin(pinId)).catch(() => undefined);
+  try {
+    const originals = await context.read((tx) => originalsFor(tx, copy.claim.id));
+    if (
+      !own?.digest ||
+      own.digest !== pinned.digest ||
+      !originals.some(({ id }) => id === original.id)
+    )
+      throw conflict(`${copy.name} or ${original.name} changed while they were compared`);
+    await onProven?.(original);
+  } catch (error) {
+    await unpin();
+    throw error;
+  }
+  await onNode(context, copy.claim.nodeId, FILES_TIMEOUT_MS, (node) =>
+    node.remove(refOf(copy), { kind: 'duplicate', own, original: pinned }),
+  ).catch(async (error) => {
+    // Unless the node has refused it, the request may yet arrive, so the pin runs out by itself.
+    if (isSwarmError(error, 'SWM_CONFLICT', 'SWM_NOT_FOUND')) await unpin();
+    throw error;
+  });
+  await unpin();
+}
+
+/** Undefined if a container uses the copy, or it is gone. */
+function scan(
+  context: KeptContext,
+  record: KeptRecord,
+  withContent: boolean,
+): Promise<KeptScan | undefined> {
+  const timeoutMs = withContent ? FILES_TIMEOUT_MS : WALK_TIMEOUT_MS;
+  return onNode(context, record.claim.nodeId, timeoutMs, (node) =>
+    node.scan(refOf(record), withContent),
+  ).catch((error) => {
+    if (isSwarmError(error, 'SWM_CONFLICT')) return undefined;
+    throw error;
+  });
+}

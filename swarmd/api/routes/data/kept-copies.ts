@@ -1,0 +1,48 @@
+import {
+  KEPT_COPIES_PATH,
+  type KeptCopies,
+  type KeptCopyObject,
+} from '../../../../common/api/data/kept-copies.ts';
+import {
+  type KeptContext,
+  listKeptCopies,
+  ownsKeptCopy,
+  removeKeptCopy,
+} from '../../../../manager/index.ts';
+import { annotate } from '../../audit/annotations.ts';
+import type { RouteGroup } from '../../components.ts';
+import { clientOf } from '../../control.ts';
+import { requireManager } from '../../guards.ts';
+import type { ById } from '../../http/params.ts';
+import { Query } from '../../http/query.ts';
+
+/** The replaced and stale copies of all nodes. */
+export const keptCopyRoutes: RouteGroup = (app, { node, clock, keptCopies }) => {
+  const context: KeptContext = {
+    clock,
+    keptCopies,
+    read: (view) => requireManager(node).read(view),
+  };
+
+  app.get(KEPT_COPIES_PATH, (request): Promise<KeptCopies> => {
+    const names = new Set(new Query(request).strings('name'));
+    const isNamed = (copy: KeptCopyObject) =>
+      names.size === 0 || namesOf(copy).some((name) => names.has(name));
+    return listKeptCopies(
+      context,
+      (copy, tx) => isNamed(copy) && ownsKeptCopy(tx, clientOf(request), copy),
+    );
+  });
+
+  app.delete<ById>(`${KEPT_COPIES_PATH}/:id`, async (request, reply) => {
+    const { Name, Node } = await removeKeptCopy(context, request.params.id, (copy, tx) =>
+      ownsKeptCopy(tx, clientOf(request), copy),
+    );
+    annotate(request, { Detail: `${Node.Name}/${Name}` });
+    return reply.code(204).send();
+  });
+};
+
+function namesOf({ Name, Node, Volume }: KeptCopyObject): string[] {
+  return [Volume, Name, `${Node.Name}/${Name}`, `${Node.ID}/${Name}`];
+}
