@@ -90,8 +90,8 @@ function adopt(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
 export function makeCurrent(
   tx: WriteTx,
   chosen: VolumeClaim,
-  replaced: VolumeClaim | undefined,
-  cause: KeptCause,
+  replaced?: VolumeClaim,
+  cause?: KeptCause,
 ): VolumeClaim[] {
   updateClaim(tx, chosen.id, { isRestored: true, isReleased: false, isReplaced: false });
   coverAllCopies(tx, chosen.volume);
