@@ -111,7 +111,7 @@
 # exchange images with other nodes; if false, images are pulled from registries only
 #image-exchange: true
 
-# remove unused images that a registry has when the disk fills up (reload)
+# remove unused images and build cache that can be pulled or built again (reload)
 #image-gc: true
 
 # disk usage at which image garbage collection starts (reload)
@@ -122,6 +122,9 @@
 
 # how long an image must be unused before it is collected (reload)
 #image-gc-min-age: 10m
+
+# how long unused build cache is kept (reload)
+#build-cache-max-age: 168h
 
 # also serve /metrics on this TCP address, without the rest of the API
 #metrics-addr: 127.0.0.1:9323

@@ -117,7 +117,7 @@ export const CONTEXT_LIMITS = {
 } as const satisfies LimitTable;
 
 const UNUSED_UPLOADS_HINT =
-  'Images that no service or revision uses are removed after an hour. An admin can remove others with `image rm`.';
+  'Images that no service or revision uses are removed automatically. An admin can remove others with `image rm`.';
 
 /** Images that a client [builds and uploads](../guides/images.md#deploy-from-ci) for a stack. */
 export const UPLOAD_LIMITS = {
@@ -140,5 +140,35 @@ export const UPLOAD_LIMITS = {
     hint: UNUSED_UPLOADS_HINT,
   },
   idleTimeout: { subject: 'time without data during an upload', max: 120, unit: 'seconds' },
-  retention: { subject: 'time that an unused uploaded image is kept', max: 3_600, unit: 'seconds' },
+  retention: {
+    subject: 'time that an image without a lease waits for its deploy',
+    max: 3_600,
+    unit: 'seconds',
+  },
+} as const satisfies LimitTable;
+
+/** [Garbage collection](disk-space.md#image-garbage-collection) on each node. */
+export const IMAGE_GC_LIMITS = {
+  spareImages: { subject: 'unused images of deploys that stay for `image-gc-min-age`', max: 3 },
+  currentBuilds: { subject: 'image names whose latest build stays cached at any size', max: 32 },
+  supersededSteps: { subject: 'cached steps of other builds', max: 200 },
+  supersededBytes: {
+    subject: 'their disk space; at most a twentieth of the file system',
+    max: 5 * GIB,
+    unit: 'bytes',
+  },
+  supersededFiles: {
+    subject: 'old versions of files in the context cache',
+    max: 256 * MIB,
+    unit: 'bytes',
+  },
+  buildKitBytes: {
+    subject: "BuildKit's cache; at most a tenth of the file system",
+    max: 10 * GIB,
+    unit: 'bytes',
+  },
+  leases: { subject: 'image leases of a stack', max: 64 },
+  leaseImages: { subject: 'images of a lease', max: 1_024 },
+  leaseText: { subject: 'ID of a lease, or one of its images', max: 512, unit: 'characters' },
+  leaseTimeout: { subject: 'time that a lease lasts without renewal', max: 600, unit: 'seconds' },
 } as const satisfies LimitTable;

@@ -15,6 +15,8 @@ import { registryConfig } from './registry-auth.ts';
 export interface BuildRequest {
   /** Builds with one key have similar contexts. */
   readonly key: string;
+  /** Set by a deploy. */
+  readonly stack?: string;
   readonly main:
     | ContextSnapshot
     | { readonly dockerfile: string | undefined; readonly tar: Readable };
@@ -40,7 +42,8 @@ export async function sendBuild(
   const inputs = inputsOf(request, upload);
   const needsInputs = directories.size + Object.keys(images).length + secrets.length > 0;
   for (let attempt = 1; ; attempt++) {
-    const hasCache = (needsInputs || inputs.Context) && (await upload.send(api, compress));
+    const hasCache =
+      (needsInputs || inputs.Context || inputs.Stack) && (await upload.send(api, compress));
     if (needsInputs && !hasCache) {
       throw new CliError(
         `build secrets and additional contexts need swarmd 0.3.0: upgrade the node at ${api.host}`,
@@ -57,12 +60,13 @@ export async function sendBuild(
 }
 
 function inputsOf(
-  { directories, images, key, main, secrets }: BuildRequest,
+  { directories, images, key, main, secrets, stack }: BuildRequest,
   upload: ContextUpload,
 ): BuildInputs {
   const cached = (snapshot: ContextSnapshot) => ({ Key: key, Pages: upload.add(snapshot) });
   const isCached = 'entries' in main && main.entries.length <= CONTEXT_LIMITS.entries.max;
   return {
+    ...(stack && { Stack: stack }),
     ...(isCached && { Context: { ...cached(main), Dockerfile: main.dockerfileText } }),
     Directories: Object.fromEntries([...directories].map(([name, one]) => [name, cached(one)])),
     Images: images,

@@ -8,6 +8,7 @@ export interface ImageGcOptions {
   readonly imageGcLowThreshold: number;
   /** A duration, checked. */
   readonly imageGcMinAge: string;
+  readonly buildCacheMaxAge: string;
 }
 
 export function imageGcPolicy(options: ImageGcOptions): ImageGcPolicy {
@@ -15,7 +16,8 @@ export function imageGcPolicy(options: ImageGcOptions): ImageGcPolicy {
     enabled: options.imageGc === 'true',
     highPercent: options.imageGcHighThreshold,
     lowPercent: options.imageGcLowThreshold,
-    minAgeMs: minAgeMs(options.imageGcMinAge),
+    minAgeMs: ageMs(options.imageGcMinAge),
+    cacheMaxAgeMs: ageMs(options.buildCacheMaxAge),
   };
 }
 
@@ -25,7 +27,7 @@ export function checkPercent(value: string): void {
 }
 
 /** Throws an Error for what is no duration. */
-export function minAgeMs(value: string): number {
+export function ageMs(value: string): number {
   const ns = value === '0' ? 0 : parseDurationNs(value);
   if (ns === undefined) throw new Error('Expected a duration such as 10m or 24h.');
   return ns / 1e6;

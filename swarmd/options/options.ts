@@ -10,7 +10,7 @@ import { metricsAddress, parseHost } from './api-addresses.ts';
 import { DaemonOption, LIST_SEPARATOR } from './daemon-option.ts';
 import { type DashboardOptions, dashboardOptions } from './dashboard-options.ts';
 import { type DnsOptions, dnsOptions } from './dns-options.ts';
-import { checkPercent, type ImageGcOptions, minAgeMs } from './image-gc.ts';
+import { ageMs, checkPercent, type ImageGcOptions } from './image-gc.ts';
 import { type RegistryOptions, registryOptions } from './registry-options.ts';
 import { TASK_LOG_OPTIONS, type TaskLogOptions } from './task-log-options.ts';
 import { type UserApiOptions, userApiOptions } from './user-api-options.ts';
@@ -193,7 +193,7 @@ export const daemonOptions: readonly DaemonOption[] = [
   ),
   new DaemonOption(
     '--image-gc <true|false>',
-    'remove unused images that a registry has when the disk fills up',
+    'remove unused images and build cache that can be pulled or built again',
     { value: 'true', isLive: true, check: checkTruth },
   ),
   new DaemonOption(
@@ -209,8 +209,13 @@ export const daemonOptions: readonly DaemonOption[] = [
   new DaemonOption(
     '--image-gc-min-age <duration>',
     'how long an image must be unused before it is collected',
-    { value: '10m', isLive: true, check: (value) => void minAgeMs(value) },
+    { value: '10m', isLive: true, check: (value) => void ageMs(value) },
   ),
+  new DaemonOption('--build-cache-max-age <duration>', 'how long unused build cache is kept', {
+    value: '168h',
+    isLive: true,
+    check: (value) => void ageMs(value),
+  }),
   new DaemonOption(
     '--metrics-addr <host:port>',
     'also serve /metrics on this TCP address, without the rest of the API',

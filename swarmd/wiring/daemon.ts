@@ -85,7 +85,7 @@ export class Daemon implements Startable {
 
     await parts.dashboard.start();
 
-    parts.imageCopies = createImageCopies(context, node);
+    parts.imageCopies = createImageCopies(context, engine, node);
     await parts.imageCopies?.start();
 
     if (listen.metrics) parts.metricsListener = await startMetricsListener(metrics, listen.metrics);
@@ -171,10 +171,10 @@ function createDashboard(context: DaemonContext, node: SwarmNodeApi): Dashboard 
   );
 }
 
-function createImageCopies(context: DaemonContext, node: SwarmNodeApi): ImageCopies | undefined {
+function createImageCopies(context: DaemonContext, engine: Engine, node: SwarmNodeApi): ImageCopies | undefined {
   const { options, parts } = context;
   if (options.imageExchange !== 'true') return undefined;
-  const keepImage = imageKeeper(node.engine, options.stateDir);
+  const keepImage = imageKeeper(engine, options.stateDir);
   return new ImageCopies({
     ...context.base('image-copies'),
     node,

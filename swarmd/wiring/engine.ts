@@ -42,7 +42,10 @@ export function configureImageGc(
   engine: Engine,
   node: SwarmNode,
 ): void {
-  engine.setNeededImages((keys, isLocalOnly) => node.neededImages(keys, isLocalOnly));
+  engine.setNeededImages(
+    (keys, isLocalOnly) => node.neededImages(keys, isLocalOnly),
+    () => node.state().localNodeState !== 'inactive',
+  );
   engine.onEvent((event) => metrics.engineEvent(event));
   engine.images.collector.configure(imageGcPolicy(options));
 }

@@ -187,9 +187,18 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     { dir: join(stateDir, 'buildkit'), runDir },
   );
   const builder = new Builder(
-    { ...components, events, images, networks },
+    {
+      ...components,
+      events,
+      images,
+      networks,
+      reclaimer,
+      onBuildEnd: () => images.collector.trigger(),
+    },
     { dir: join(stateDir, 'build'), runDir: join(runDir, 'build'), platform: runtime.platform },
   );
+  for (const cache of [builder, buildKit]) images.collector.addCache(cache);
+  runtime.assembler.retrying = (unpack) => reclaimer.retrying(unpack);
   const creator = new Creator(
     { ...base, imageUsage, volumes, files, sandboxes },
     { dir: containersDir, cpus, labels },

@@ -190,7 +190,8 @@ export class Engine implements EngineApi {
     Object.assign(this.runtime.registries, registries);
   }
 
-  setNeededImages(needed: NeededImages): void {
+  setNeededImages(needed: NeededImages, isInSwarm = (): boolean => true): void {
+    this.#parts.imageUsage.isInSwarm = isInSwarm;
     this.#parts.imageUsage.needed = needed;
   }
 

@@ -25,6 +25,6 @@ export type { SyncRef } from './data/standby/target.ts';
 export type { ProbeAnswer } from './data/transfer/frames.ts';
 export type { VolumeOffer, VolumeTransfers } from './data/transfer/transfers.ts';
 export { Engine } from './engine.ts';
-export type { ImageGcPolicy } from './image/gc-policy.ts';
+export type { ImageGcPolicy } from './image/gc/policy.ts';
 export { linkNames } from './record/links.ts';
 export type * from './types.ts';

@@ -26,6 +26,8 @@ export interface ImageContext {
 
 /** The JSON that starts the body of `POST /build?inputs=LENGTH`. Without `Context`, a tar follows. */
 export interface BuildInputs {
+  /** The stack that is being deployed. Allows the garbage collection of the image, with its tags. */
+  readonly Stack?: string;
   readonly Context?: CachedContext & { readonly Dockerfile: string };
   readonly Directories: Readonly<Record<string, CachedContext>>;
   readonly Images: Readonly<Record<string, ImageContext>>;

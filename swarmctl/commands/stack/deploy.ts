@@ -13,6 +13,7 @@ import { requireRouteSupport, TAKE_ROUTES } from '../../service/routes.ts';
 import { requirePolicySupport } from '../../service/spec/policy-flags.ts';
 import { requireSpecSupport, requireSupport } from '../../service/support.ts';
 import { findStack, stackServices } from '../../stack/api.ts';
+import { ImageLease } from '../../stack/builds/image-lease.ts';
 import {
   type ApplyFlags,
   addApplyOptions,
@@ -140,19 +141,25 @@ async function deploy(
     return postDeploy(context.api, name, body);
   };
   const deployed = new Map(services.map(({ Spec }) => [Spec.Name, Spec]));
-  const prepared = await prepareStack(context, loaded, deployed, flags, (draft) =>
-    send(draft, applyOptions({ ...flags, dryRun: true })),
-  );
-  // Even without changes, a deploy of one service would make a revision.
-  if (flags.isOnDemand && (await send(prepared, { DryRun: true })).Changes.length === 0) return;
-  const asks = services.length > 0 && mayAsk(context, flags);
-  const shown = asks
-    ? await confirmReplacedData(context, await send(prepared, { DryRun: true }))
-    : [];
-  const plan = await send(prepared);
-  const Warnings = plan.Warnings.filter((warning) => !shown.includes(warning));
-  await followPlan(context, name, { ...plan, Warnings }, flags);
-  if (!flags.dryRun && !flags.detach) await warnOfSeedConflicts(context, name, prepared.Spec);
+  const lease = new ImageLease(context.api, name);
+  try {
+    const prepared = await prepareStack(context, loaded, deployed, { ...flags, lease }, (draft) =>
+      send(draft, applyOptions({ ...flags, dryRun: true })),
+    );
+    // Even without changes, a deploy of one service would make a revision.
+    if (flags.isOnDemand && (await send(prepared, { DryRun: true })).Changes.length === 0) return;
+    const asks = services.length > 0 && mayAsk(context, flags);
+    const shown = asks
+      ? await confirmReplacedData(context, await send(prepared, { DryRun: true }))
+      : [];
+    const plan = await send(prepared);
+    await lease.release();
+    const Warnings = plan.Warnings.filter((warning) => !shown.includes(warning));
+    await followPlan(context, name, { ...plan, Warnings }, flags);
+    if (!flags.dryRun && !flags.detach) await warnOfSeedConflicts(context, name, prepared.Spec);
+  } finally {
+    await lease.release();
+  }
 }
 
 /** A question would be invisible in redirected output, and `stack run` passes its input to the job. */

@@ -205,7 +205,7 @@ export async function runNextBuild(
 }
 
 /** Builds on the manager that the client talks to. */
-export function nodeBuilder(context: Context, flags: ProgressFlags): ImageBuilder {
+export function nodeBuilder(context: Context, stack: string, flags: ProgressFlags): ImageBuilder {
   return {
     async build(builds) {
       const [planned] = builds;
@@ -216,6 +216,7 @@ export function nodeBuilder(context: Context, flags: ProgressFlags): ImageBuilde
       const tags = builds.flatMap((one) => [...[one.build.query['t'] ?? []].flat(), one.tag]);
       const request = {
         key: splitReference(tag).name,
+        stack,
         main,
         directories,
         images: imageContexts(planned, (other) => other.tag),

@@ -19,12 +19,15 @@ import {
   upToDateImage,
 } from './built-images.ts';
 import { clientBuilder, isAdmin } from './client-builds.ts';
+import { ImageLease } from './image-lease.ts';
 
 export interface BuildFlags extends ProgressFlags {
   /** True rebuilds images whose inputs are unchanged; false builds nothing. */
   readonly build?: boolean;
   readonly builder?: BuilderName;
   readonly dryRun?: boolean;
+  /** For a caller that releases it. By default, the images are leased while this process runs. */
+  readonly lease?: ImageLease;
 }
 
 export interface StackBuilds {
@@ -76,7 +79,7 @@ export async function planStackBuilds(
   const run = async (): Promise<void> => {
     const builder = uploads
       ? await clientBuilder(context, project.name, flags)
-      : nodeBuilder(context, flags);
+      : nodeBuilder(context, project.name, flags);
     const keys = new Set(pending.map(({ build }) => build.key));
     for (const key of keys) {
       if (uploads && project.services[key]?.build?.tags?.length)
@@ -91,6 +94,7 @@ export async function planStackBuilds(
       }
       return;
     }
+    const { lease = new ImageLease(context.api, project.name) } = flags;
     const done = new Set<string>();
     while (keys.size > 0) {
       const built = await untilStable(async (isRetry) => {
@@ -98,8 +102,10 @@ export async function planStackBuilds(
         if (isRetry) for (const stale of [plans, cache]) stale.clear();
         const remaining: PlannedBuild[] = [];
         for (const key of keys) remaining.push(await plan(key));
+        await lease.add([...plans.values()].map(({ tag }) => tag));
         return runNextBuild(builder, remaining, done);
       });
+      await lease.add([...built.values()].map(({ image }) => image));
       for (const [key, image] of built) {
         images.set(key, image);
         keys.delete(key);

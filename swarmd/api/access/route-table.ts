@@ -117,6 +117,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'POST /stacks/{id}/files': ['deploy', 'stack.match-files', { isSafe: true }],
   'GET /stacks/{id}/uploads': ['deploy', 'stack.upload-usage'],
   'POST /stacks/{id}/uploads': ['deploy', 'stack.upload'],
+  'POST /stacks/{id}/image-lease': ['deploy', 'stack.lease-images', { isSafe: true }],
   'DELETE /stacks/{id}': ['deploy', 'stack.remove'],
 
   'GET /services': ['read', 'service.list', { redact: 'service' }],

@@ -47,6 +47,7 @@ export const OTHER_ROUTES = {
   'store only parsed and bounded settings': ['/volume-policies/update'],
   'store nothing': ['/containers/:name/port-forward', '/services/plan', '/services/:id/plan'],
   'store a copy of a service, under the same validation': ['/services/:id/run'],
+  'keep only bounded strings, in memory': ['/stacks/:name/image-lease'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
   remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],

@@ -141,7 +141,9 @@ export class ImagePuller {
   }
 
   #markFresh(reference: string): string {
-    this.#freshUntil.set(reference, this.#components.clock.monotonic() + FRESH_MS);
+    const now = this.#components.clock.monotonic();
+    for (const [known, until] of this.#freshUntil) if (until <= now) this.#freshUntil.delete(known);
+    this.#freshUntil.set(reference, now + FRESH_MS);
     return reference;
   }
 }

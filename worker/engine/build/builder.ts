@@ -1,4 +1,5 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import type { Stats } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
@@ -9,12 +10,17 @@ import type { BuildInputs } from '../../../common/docker/build/inputs.ts';
 import { withArgumentKeys } from '../../../common/docker/dockerfile/argument-keys.ts';
 import { parseDockerfile } from '../../../common/docker/dockerfile/parser.ts';
 import { withPortableSecretMounts } from '../../../common/docker/dockerfile/secret-mounts.ts';
+import { splitReference } from '../../../common/docker/images/reference.ts';
 import { ToolVersion } from '../../../common/formats/tool-version.ts';
 import type { Logger } from '../../../common/log/logger.ts';
+import { isDiskFull } from '../../runtime/image/store/disk-full.ts';
 import type { Platform } from '../../runtime/image/store/types.ts';
-import { unmountBelow } from '../../runtime/rootfs.ts';
+import { hasHeadroom, withHeadroom } from '../disk/headroom.ts';
+import type { Reclaimer } from '../disk/reclaimer.ts';
 import { diskUsage } from '../disk/usage.ts';
 import type { EventBus } from '../events.ts';
+import { causesOf } from '../failure-reason.ts';
+import type { CollectedCache } from '../image/gc/collector.ts';
 import type { BuildCache, BuilderApi, BuildOptions, BuiltImage, ImagesApi } from '../types.ts';
 import { parentStages, withImageIds } from './base-images.ts';
 import { type BaseInit, BaseProvider } from './base-provider.ts';
@@ -22,6 +28,7 @@ import { unpackContext } from './build-context.ts';
 import { checkBuildLimits } from './build-limits.ts';
 import { buildArguments, type StepSources } from './buildah/arguments.ts';
 import { Buildah } from './buildah/buildah.ts';
+import { StepCache } from './buildah/step-cache.ts';
 import { cachesCorrectly, checkDockerfile, isLegacy } from './buildah/support.ts';
 import { nextCheckpoint } from './checkpoints.ts';
 import { ContextCache } from './context/context-cache.ts';
@@ -40,6 +47,8 @@ export interface BuilderComponents {
   readonly images: ImagesApi;
   readonly logger: Pick<Logger, 'warn'>;
   readonly networks: Pick<StepNetworks, 'open'>;
+  readonly reclaimer: Pick<Reclaimer, 'reclaim' | 'retrying'>;
+  readonly onBuildEnd: () => void;
 }
 
 export interface BuilderInit {
@@ -64,7 +73,7 @@ const CONTEXTS = 'contexts';
 const NO_INPUTS: BuildInputs = { Directories: {}, Images: {}, Secrets: {} };
 
 /** Builds with `buildah`, which has a storage of its own. */
-export class Builder implements BuilderApi {
+export class Builder implements BuilderApi, CollectedCache {
   readonly #parts: BuilderComponents;
   readonly #init: BuilderInit;
   readonly #storage: string;
@@ -75,7 +84,13 @@ export class Builder implements BuilderApi {
   readonly #secrets: SecretFiles;
   /** buildah's image IDs. */
   readonly #checkpoints = new RecentMap<string>();
+  readonly #steps: StepCache;
+  readonly #queue = new Mutex();
+  /** Guards the caches. A build releases it between attempts, so that they can be evicted. */
   readonly #lock = new Mutex();
+  #isBuilding = false;
+  /** Set while an expiry waits for the running build. */
+  #isExpiring = false;
   /** False if the last build may have left containers. */
   #isClean = false;
 
@@ -89,6 +104,7 @@ export class Builder implements BuilderApi {
     this.#buildah = buildah;
     this.#bases = new BaseProvider({ ...components, buildah }, platform);
     this.#contexts = new ContextCache(components, { dir: join(dir, CONTEXTS) });
+    this.#steps = new StepCache({ ...components, buildah }, { root: storage, runRoot: runDir });
     this.#exporter = new Exporter({ ...components, buildah });
     this.#secrets = new SecretFiles({ runDir, storage });
   }
@@ -118,30 +134,35 @@ export class Builder implements BuilderApi {
     { inputs = NO_INPUTS, ...init }: Parameters<BuilderApi['build']>[2],
   ): Promise<BuiltImage> {
     checkBuildLimits(options);
-    const { events, images } = this.#parts;
+    const { events, images, onBuildEnd, reclaimer } = this.#parts;
     const names = options.tags.map(nameOf);
+    await reclaimer.reclaim(hasHeadroom);
     const tmpDir = await mkdtemp(join(this.#init.dir, 'build-'));
     try {
       const version = new ToolVersion(await this.#buildah.run(['--version'], { ...init, tmpDir }));
       const text = withPortableSecretMounts(
         inputs.Context?.Dockerfile ??
-          (await unpackContext(context, join(tmpDir, 'context'), options.dockerfile)),
+          (await unpackContext(
+            withHeadroom(reclaimer, context),
+            join(tmpDir, 'context'),
+            options.dockerfile,
+          )),
       );
       const dockerfile = parseDockerfile(text);
       if (dockerfile.instructions.length === 0)
         throw invalid(`${options.dockerfile}: file with no instructions`);
       checkDockerfile(version, dockerfile, { ...options, text });
       const received = { ...init, dockerfile, inputs, text, tmpDir, version };
-      return await this.#lock.run(async () => {
-        init.signal?.throwIfAborted();
-        const id = await this.#buildAndCleanUp(options, received);
+      return await this.#queue.run(async () => {
+        const id = await reclaimer.retrying(() => this.#attempt(options, received));
         events.emit('image', 'create', id, { name: id });
-        for (const name of names) await images.tag(id, name, '');
+        for (const name of names) await images.tag(id, name, '', inputs.Stack ? 'deploy' : 'user');
         return { id, names };
       });
     } finally {
       this.#trimLater();
       await removePath(tmpDir);
+      onBuildEnd();
     }
   }
 
@@ -150,20 +171,68 @@ export class Builder implements BuilderApi {
       const { bytes } = await this.cache();
       this.#forgetImages();
       await this.#contexts.prune();
-      for (const dir of [this.#storage, this.#init.runDir]) {
-        await mkdir(dir, { recursive: true });
-        unmountBelow(dir);
-        await removePath(dir);
-      }
+      await this.#steps.clear();
       return bytes;
     });
   }
 
   async cache(): Promise<BuildCache> {
     const contexts = join(this.#init.dir, CONTEXTS);
-    const found = await stat(this.#storage).catch(() => stat(contexts).catch(() => undefined));
+    const found = await this.#stat();
     const times = { createdAt: found?.birthtimeMs ?? 0, usedAt: found?.mtimeMs ?? 0 };
     return { bytes: (await diskUsage(this.#storage)) + (await diskUsage(contexts)), ...times };
+  }
+
+  /** Runs after the current build, and does not wait for that. */
+  async expire(maxAgeMs: number): Promise<void> {
+    if (this.#isExpiring) return;
+    this.#isExpiring = true;
+    const expired = this.#lock
+      .run(() => this.#expire(this.#parts.clock.now() - maxAgeMs))
+      .catch((err: unknown) => this.#parts.logger.warn({ err }, 'cannot trim the build cache'));
+    if (!this.#isBuilding) await expired;
+  }
+
+  async #expire(usedSince: number): Promise<void> {
+    this.#isExpiring = false;
+    const stats = await this.#stat();
+    if (!stats) return;
+    if (stats.mtimeMs < usedSince) {
+      await this.#contexts.evict(Infinity);
+      await this.#steps.clear();
+      return this.#forgetImages();
+    }
+    await this.#contexts.expire(usedSince);
+    if (await this.#steps.expire(usedSince)) await this.#forgetRemoved();
+  }
+
+  async evict(isEnough: () => Promise<boolean>): Promise<boolean> {
+    if (this.#isBuilding) return false;
+    const stages = [
+      () => this.#contexts.evict(0),
+      () => this.#steps.removeSuperseded(),
+      () => this.#contexts.evict(Infinity),
+      () => this.#steps.clear(),
+    ];
+    return this.#lock.run(async () => {
+      let hasRemoved = false;
+      for (const stage of stages) if (!(await isEnough()) && (await stage())) hasRemoved = true;
+      await this.#forgetRemoved();
+      return hasRemoved;
+    });
+  }
+
+  /** Its time is that of the last build. */
+  #stat(): Promise<Stats | undefined> {
+    return stat(this.#storage).catch(() =>
+      stat(join(this.#init.dir, CONTEXTS)).catch(() => undefined),
+    );
+  }
+
+  async #forgetRemoved(): Promise<void> {
+    this.#bases.forget();
+    const ids = await this.#steps.ids();
+    for (const [key, id] of this.#checkpoints) if (!ids.has(id)) this.#checkpoints.delete(key);
   }
 
   #trimLater(): void {
@@ -179,20 +248,40 @@ export class Builder implements BuilderApi {
     this.#checkpoints.clear();
   }
 
+  async #attempt(options: BuildOptions, init: Received): Promise<string> {
+    const { inputs, progress, signal, tmpDir } = init;
+    signal?.throwIfAborted();
+    this.#isBuilding = true;
+    try {
+      return await this.#lock.run(() => this.#buildAndCleanUp(options, init));
+    } catch (error) {
+      if (!causesOf(error).some(isDiskFull)) throw error;
+      progress({ stream: 'The disk is full: looking for unused images and caches to remove\n' });
+      for (const context of [inputs.Context, ...Object.values(inputs.Directories)])
+        if (context) this.#contexts.protect(context);
+      for (const name of await readdir(tmpDir))
+        if (name !== 'context') await removePath(join(tmpDir, name));
+      throw error;
+    } finally {
+      this.#isBuilding = false;
+    }
+  }
+
   async #buildAndCleanUp(options: BuildOptions, init: Received): Promise<string> {
+    let builtName: string | undefined;
     try {
       if (!this.#isClean) await this.#buildah.run(['rm', '--all'], init);
       this.#isClean = true;
-      return await this.#build(options, init);
+      const id = await this.#build(options, init);
+      builtName = `${splitReference(options.tags[0] ?? '').name} ${options.dockerfile} ${options.target}`;
+      return id;
     } catch (error) {
       this.#isClean = false;
       if (!(error instanceof FailedStep)) this.#forgetImages();
       throw error;
     } finally {
       await this.#secrets.remove();
-      // A build with only cached steps may leave the directory's time as it was.
-      const now = new Date(this.#parts.clock.now());
-      await utimes(this.#storage, now, now).catch(() => undefined);
+      await this.#steps.endBuild(builtName);
     }
   }
 
@@ -201,11 +290,14 @@ export class Builder implements BuilderApi {
     const { context, directories, manifest } = await this.#checkOut(init);
     const provided = await this.#bases.provide(options, init);
     const { ids, otherPlatforms, layers, withoutTriggers } = provided;
+    for (const id of provided.images.keys()) this.#steps.use(id);
     // buildah prints the IDs that it gets in place of the names.
-    const output = (text: string) =>
+    const output = (text: string) => {
+      this.#steps.useFromOutput(text);
       progress({
         stream: [...ids].reduce((named, [word, id]) => named.replaceAll(id, word), text),
       });
+    };
     const usesCache =
       cachesCorrectly(version, dockerfile) && (await this.#bases.hasAny(options.cacheFrom));
     const noCache = options.noCache || !usesCache;
@@ -248,7 +340,11 @@ export class Builder implements BuilderApi {
       const rest =
         manifest && !noCache ? await this.#skipToCheckpoints(text, options, manifest, split) : text;
       const amend = legacy?.amendment(text, options, version);
-      return await this.#exporter.export(await runSteps(rest), layers, { ...init, amend });
+      return await this.#exporter.export(await runSteps(rest), layers, {
+        ...init,
+        amend,
+        stack: inputs.Stack,
+      });
     } finally {
       await network.close();
     }
@@ -283,6 +379,7 @@ export class Builder implements BuilderApi {
       if (known) output(`--> Using cache for lines ${next.lines.join(' to ')} of the Dockerfile\n`);
       const id = known ?? (await runSteps(next.text, { labels: {}, target: '' }));
       this.#checkpoints.set(key, id);
+      this.#steps.use(id);
       bases.set(next.lines[0], id);
       text = next.resume(id);
     }

@@ -5,7 +5,11 @@ import { pipeline } from 'node:stream/promises';
 import type { ToolVersion } from '../../../common/formats/tool-version.ts';
 import { decompressed } from '../../runtime/image/store/compression.ts';
 import { parseIndex, parseManifest } from '../../runtime/image/store/documents.ts';
-import type { Descriptor, ImageConfig } from '../../runtime/image/store/types.ts';
+import {
+  BUILT_FOR_FIELD,
+  type Descriptor,
+  type ImageConfig,
+} from '../../runtime/image/store/types.ts';
 import type { ImagesApi, LayerWriter } from '../image/types.ts';
 import type { Buildah, RunOptions } from './buildah/buildah.ts';
 import { isLegacy } from './buildah/support.ts';
@@ -27,6 +31,8 @@ interface StoredLayer extends Descriptor {
 
 export interface ExportOptions extends RunOptions {
   readonly version: ToolVersion;
+  /** The stack that is being deployed. */
+  readonly stack?: string | undefined;
   /** Corrects the configuration that buildah wrote. */
   readonly amend?: ((config: ImageConfig) => ImageConfig) | undefined;
 }
@@ -61,9 +67,13 @@ export class Exporter {
           held[at] ?? (await this.#store(layer, files[at] as string, stored.at(-1), writer)),
         );
       const rootfs = { ...config.rootfs, diff_ids: stored.map(({ digest }) => digest) };
-      const isSame = layers.every(({ diffId }, at) => diffId === rootfs.diff_ids[at]);
+      const isSame =
+        config[BUILT_FOR_FIELD] === run.stack &&
+        layers.every(({ diffId }, at) => diffId === rootfs.diff_ids[at]);
       return {
-        config: Buffer.from(isSame ? text : JSON.stringify({ ...config, rootfs })),
+        config: Buffer.from(
+          isSame ? text : JSON.stringify({ ...config, rootfs, [BUILT_FOR_FIELD]: run.stack }),
+        ),
         layers: stored.map(({ mediaType, digest, size }) => ({ mediaType, digest, size })),
       };
     });

@@ -10,6 +10,7 @@ const SOLVE_RESPONSE = { exporterResponse: 1 };
 const LIST_RESPONSE = { records: 1 };
 const WORKER = { labels: 2 };
 const USAGE = { size: 4, createdAt: 6, lastUsedAt: 7 };
+const PRUNE_REQUEST = { all: 2, keepDuration: 3, keepBytes: 4 };
 const MAP_ENTRY = { key: 1, value: 2 };
 const [VARINT, LENGTH_DELIMITED] = [0, 2];
 
@@ -90,8 +91,16 @@ export function readUsage(record: Buffer): { bytes: number; createdAt: number; u
 export const readUsages = (response: Buffer): ReturnType<typeof readUsage>[] =>
   valuesOf(readFields(response), LIST_RESPONSE.records).map(readUsage);
 
-/** A PruneRequest with `all` set. */
-export const PRUNE_ALL = Buffer.from([(2 << 3) | VARINT, 1]);
+/** A PruneRequest for all kinds of records. It spares those used within `keepMs`, or the latest `keepBytes`. */
+export function pruneRequest({ keepBytes = 0, keepMs = 0 }): Buffer {
+  const writer = protobuf.Writer.create();
+  const write = (number: number, value: number) =>
+    writer.uint32((number << 3) | VARINT).int64(Math.floor(value));
+  write(PRUNE_REQUEST.all, 1);
+  write(PRUNE_REQUEST.keepDuration, keepMs * 1e6);
+  write(PRUNE_REQUEST.keepBytes, keepBytes);
+  return Buffer.from(writer.finish());
+}
 
 /** The BytesMessage of a session stream. */
 export const wrapBytes = (data: Buffer): Buffer => field(1, data);

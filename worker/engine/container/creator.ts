@@ -15,6 +15,7 @@ import { cgroupParent } from '../../runtime/oci/cgroups-path.ts';
 import { type OciRuntimes, RUNC } from '../../runtime/oci/runtimes.ts';
 import { containerSecurity } from '../../runtime/oci/security.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import type { Reclaimer } from '../disk/reclaimer.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../files/helper/fs-helper.ts';
 import type { ImageUsage } from '../image/usage.ts';
@@ -75,6 +76,7 @@ export interface CreatorComponents {
   readonly events: EventBus;
   readonly writeGate: WriteGate;
   readonly imageUsage: ImageUsage;
+  readonly reclaimer: Reclaimer;
 }
 
 export interface CreatorInit {
@@ -147,7 +149,7 @@ export class Creator {
   }
 
   async #create(wanted: Creation): Promise<{ id: string; warnings: string[] }> {
-    const { events, logger, runtime, table } = this.#parts;
+    const { events, imageUsage, logger, reclaimer, runtime, table } = this.#parts;
     const { body, id, name, options } = wanted;
     const undo = new UndoStack({ logger });
     undo.push(() => table.release(name));
@@ -162,8 +164,9 @@ export class Creator {
       // The agent has no client to show warnings to.
       if (options.task) for (const warning of log.warnings) logger.warn({ name }, warning);
       const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
-      const { record, rootfs } = await this.#prepare({ ...wanted, body: possible, image }, undo);
-      await table.add(new ContainerEntry(record, { freshRootfs: rootfs }));
+      const record = await imageUsage.holding(image.id, () =>
+        reclaimer.retrying(() => this.#add({ ...wanted, body: possible, image }, undo)),
+      );
       if (!options.task)
         for (const name of volumesOf(record)) await this.#parts.volumes.stamps.use({ name });
       events.container('create', record);
@@ -173,6 +176,20 @@ export class Creator {
       return { id, warnings };
     } catch (error) {
       await undo.unwind();
+      throw error;
+    }
+  }
+
+  /** A failed attempt leaves nothing, so it can be repeated. */
+  async #add(wanted: Creation & { image: StoredImage }, undo: UndoStack): Promise<ContainerRecord> {
+    const attempt = new UndoStack(this.#parts);
+    try {
+      const { record, rootfs } = await this.#prepare(wanted, attempt);
+      await this.#parts.table.add(new ContainerEntry(record, { freshRootfs: rootfs }));
+      undo.push(() => attempt.unwind());
+      return record;
+    } catch (error) {
+      await attempt.unwind();
       throw error;
     }
   }

@@ -24,8 +24,9 @@ export type EvictableKind = (typeof ALL_KINDS)[number];
 /**
  * Removes items, least valuable first, until `isEnough`. Resolves with whether it removed any.
  * It must skip items in use rather than wait for them, because their user may be its caller.
+ * `isRequested` marks a user's prune, which also applies where automatic collection is off.
  */
-export type Evict = (isEnough: () => Promise<boolean>) => Promise<boolean>;
+export type Evict = (isEnough: () => Promise<boolean>, isRequested?: boolean) => Promise<boolean>;
 
 export interface ReclaimOptions {
   /** On the filesystem that needs space; by default the state directory. */
@@ -95,7 +96,7 @@ export class Reclaimer {
 
   /** Evicts all unused items of these kinds, on any filesystem. */
   async evictAll(kinds: readonly EvictableKind[]): Promise<void> {
-    for (const { evict } of this.#sourcesOf(kinds)) await evict(async () => false);
+    for (const { evict } of this.#sourcesOf(kinds)) await evict(async () => false, true);
   }
 
   #sourcesOf(kinds: readonly EvictableKind[]) {

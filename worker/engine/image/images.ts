@@ -11,14 +11,16 @@ import { saveArchive } from '../../runtime/image/archive/save.ts';
 import { LOCAL_ONLY_LABEL } from '../../runtime/image/exchange/blob-source.ts';
 import { registryLogin } from '../../runtime/image/registry/login.ts';
 import { layerMediaType } from '../../runtime/image/store/compression.ts';
-import { explainDiskFull, isDiskFull } from '../../runtime/image/store/disk-full.ts';
+import { explainDiskFull } from '../../runtime/image/store/disk-full.ts';
+import { sha256 } from '../../runtime/image/store/documents.ts';
 import { parsePlatform } from '../../runtime/image/store/platform.ts';
 import { isIdAsName, parseReference } from '../../runtime/image/store/reference.ts';
 import type { ImageName, NamedImage, StoredImage } from '../../runtime/image/store/store.ts';
-import { ownerOf } from '../../runtime/image/store/types.ts';
+import { stackOf } from '../../runtime/image/store/types.ts';
 import { chainIds } from '../../runtime/image/store/unpack.ts';
 import { localVersions } from '../../runtime/image/transfer/distribution.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
+import { withHeadroom } from '../disk/headroom.ts';
 import { type ContainerRecord, imagesOf } from '../record/record.ts';
 import type {
   CommitOptions,
@@ -27,15 +29,14 @@ import type {
   ImagesApi,
   RegistryAuth,
 } from '../types.ts';
-import { ImageCollector, type ImageCollectorComponents } from './collector.ts';
 import { type CommitComponents, commitContainer } from './commit.ts';
+import { ImageCollector, type ImageCollectorComponents } from './gc/collector.ts';
 import { LayerSizes } from './layer-sizes.ts';
 import { isAmbiguous, isTag, nameFor, namesToRemove, namesToSave, spareTags } from './names.ts';
 import { Uploads } from './uploads.ts';
 import { digestOf, imageDetail, imageSummary } from './view.ts';
 
-export type ImagesComponents = CommitComponents &
-  Omit<ImageCollectorComponents, 'prune' | 'uploads'>;
+export type ImagesComponents = CommitComponents & Omit<ImageCollectorComponents, 'prune'>;
 
 type Removed = { Untagged?: string; Deleted?: string };
 type PruneOptions = Parameters<ImagesApi['prune']>[0];
@@ -50,9 +51,9 @@ export class Images implements ImagesApi {
   constructor(components: ImagesComponents, init: { dir: string }) {
     this.#parts = components;
     this.sizes = new LayerSizes(components.runtime);
-    const prune = (options: PruneOptions) => this.#prune(options);
-    this.uploads = new Uploads({ ...components, prune, sizes: this.sizes }, init);
-    this.collector = new ImageCollector({ ...components, prune, uploads: this.uploads }, init);
+    const prune = (selects: (image: NamedImage) => boolean) => this.#prune(selects);
+    this.uploads = new Uploads({ ...components, sizes: this.sizes }, init);
+    this.collector = new ImageCollector({ ...components, prune }, init);
   }
 
   async pull(reference: string, options: Parameters<ImagesApi['pull']>[1]): Promise<ImageDetail> {
@@ -62,11 +63,8 @@ export class Images implements ImagesApi {
       ? parsePlatform(options.platform, runtime.platform)
       : runtime.cpuPlatform;
     const work = { ...options, platform, isPlatformRequired: Boolean(options.platform) };
-    const image = await runtime.puller.pull(parsed, work).catch(async (error: Error) => {
-      if (!isDiskFull(error.cause) || !(await this.collector.makeRoom())) throw error;
-      return runtime.puller.pull(parsed, work);
-    });
-    if (ownerOf(image.config)) this.uploads.scheduleCollection();
+    const image = await this.#parts.reclaimer.retrying(() => runtime.puller.pull(parsed, work));
+    this.#onArrival(image);
     if (options.auth)
       this.#parts.imageUsage.pulledWith(image.id, familiarName(parsed), options.auth);
     this.#event('pull', familiarReference(parsed), familiarName(parsed));
@@ -87,7 +85,7 @@ export class Images implements ImagesApi {
     const { clock, runtime } = this.#parts;
     const components = { ...parts(runtime), platform: runtime.cpuPlatform, now: () => clock.now() };
     const init = { ...options, leaseId: runtime.newLeaseId() };
-    const loaded = await loadArchive(components, tar, init);
+    const loaded = await loadArchive(components, withHeadroom(this.#parts.reclaimer, tar), init);
     for (const name of loaded) {
       const { id } = await runtime.images.resolve(name);
       this.#event('load', id, name);
@@ -99,7 +97,7 @@ export class Images implements ImagesApi {
     const { clock, runtime } = this.#parts;
     const { assembler, client, content } = runtime;
     const mediaType = layerMediaType('tar');
-    const { id } = await withLease(client, runtime.newLeaseId(), clock.now(), async (lease) => {
+    const image = await withLease(client, runtime.newLeaseId(), clock.now(), async (lease) => {
       const { config, layers } = await make({
         hold: async (digest) => {
           const size = await content.hold(digest, lease);
@@ -110,20 +108,34 @@ export class Images implements ImagesApi {
           ...(await content.write(tar, { lease })),
         }),
       });
+      const stack = stackOf(JSON.parse(config.toString()));
+      if (stack) this.#parts.imageUsage.leases.addArrival(stack, sha256(config));
       return assembler.build(config, layers, lease);
     }).catch((error: unknown) => Promise.reject(explainDiskFull('the image', error)));
-    this.#event('load', id, id);
-    return id;
+    this.#onArrival(image);
+    this.#event('load', image.id);
+    return image.id;
   }
 
   async upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail> {
     const image = await this.uploads.store(stack, tar);
+    this.#onArrival(image);
     this.#event('load', image.id, uploadRepository(stack));
     return this.inspect(image.id);
   }
 
   uploadUsage(stack: string, layers?: readonly string[]): Promise<UploadUsage> {
     return this.uploads.usage(stack, layers);
+  }
+
+  lease(stack: string, id: string, references: readonly string[]): void {
+    this.#parts.imageUsage.leases.set(stack, id, references);
+  }
+
+  #onArrival({ config, id }: StoredImage): void {
+    if (!stackOf(config)) return;
+    this.#parts.imageUsage.touch(id);
+    this.collector.trigger();
   }
 
   async save(references: readonly string[]): Promise<AsyncIterable<Buffer>> {
@@ -182,7 +194,7 @@ export class Images implements ImagesApi {
     const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
     const platform = parsePlatform(options.platform || 'linux', runtime.platform);
     const components = { ...parts(runtime), platform, now: () => clock.now() };
-    const image = await importRootfs(components, tar, {
+    const image = await importRootfs(components, withHeadroom(this.#parts.reclaimer, tar), {
       leaseId: runtime.newLeaseId(),
       ...(options.message ? { message: options.message } : {}),
       ...(options.changes ? { changes: options.changes } : {}),
@@ -196,7 +208,9 @@ export class Images implements ImagesApi {
     const { events, runtime, table } = this.#parts;
     const entry = table.get(container);
     const name = options.repo ? nameFor(options.repo, options.tag) : undefined;
-    const image = await commitContainer(this.#parts, entry, options);
+    const image = await this.#parts.reclaimer.retrying(() =>
+      commitContainer(this.#parts, entry, options),
+    );
     await runtime.images.setParent(image, entry.record.imageId);
     this.#event('create', image.id);
     const imageRef = name ? familiarReference(parseReference(name)) : '';
@@ -220,11 +234,18 @@ export class Images implements ImagesApi {
     return imageDetail(image, await Promise.all(sizes));
   }
 
-  async tag(reference: string, repo: string, tag: string): Promise<void> {
+  async tag(
+    reference: string,
+    repo: string,
+    tag: string,
+    setBy: 'deploy' | 'user' = 'user',
+  ): Promise<void> {
     const { images } = this.#parts.runtime;
     const name = nameFor(repo, tag);
     const image = await images.resolve(reference);
-    await images.setName(name, image.manifestDescriptor);
+    await this.#parts.imageUsage.holding(image.id, () =>
+      images.setName(name, image.manifestDescriptor, undefined, setBy),
+    );
     this.#event('tag', image.id, familiarReference(parseReference(name)));
   }
 
@@ -275,7 +296,11 @@ export class Images implements ImagesApi {
   async prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {
     await this.#parts.runtime.puller.dropUnfinished();
     const untagged = options.dangling ? [] : await this.#pruneSpareTags(options);
-    const { deleted, reclaimed } = await this.#prune(options);
+    const { deleted, reclaimed } = await this.#prune(
+      async (image) =>
+        !(options.dangling && image.names.some(isTag)) &&
+        options.selects(imageSummary(image, await this.#size(image))),
+    );
     return { deleted: [...untagged, ...deleted], reclaimed };
   }
 
@@ -289,33 +314,45 @@ export class Images implements ImagesApi {
       if (spare.length === 0 || !selects(imageSummary(image, await this.#size(image)))) continue;
       const keys = spare.map(({ name }) => name);
       const needed = await imageUsage.needed(keys, true).catch(() => keys);
-      const unneeded = spare.filter(({ name }) => !needed.includes(name));
+      const unneeded = spare.filter(
+        ({ name }) => !needed.includes(name) && !imageUsage.leases.covers([name]),
+      );
       removed.push(...(await this.#untag(image, unneeded)));
     }
     return removed;
   }
 
-  async #prune(options: PruneOptions): ReturnType<ImagesApi['prune']> {
+  async #prune(
+    selects: (image: NamedImage) => boolean | Promise<boolean>,
+  ): ReturnType<ImagesApi['prune']> {
+    const { imageUsage } = this.#parts;
     const { images } = this.#parts.runtime;
     const deleted: Removed[] = [];
     const gone = new Set<string>();
-    for (const image of await images.list()) {
-      if (options.dangling && image.names.some(isTag)) continue;
-      if (!options.selects(imageSummary(image, await this.#size(image)))) continue;
-      if (await this.#isIrreplaceable(image)) continue;
-      if (this.#users(image).length > 0) continue;
+    const isUnused = (image: NamedImage) =>
+      !imageUsage.isHeld(image) && this.#users(image).length === 0;
+    for (const listed of await images.list()) {
+      if (!(await selects(listed)) || !isUnused(listed)) continue;
+      // Caches the sizes of the layers while they exist.
+      await this.#size(listed);
+      if (await this.#isNeeded(listed)) continue;
+      // A deploy's image may have been tagged or leased while the leader was asked.
+      const image = stackOf(listed.config) ? await this.#named(listed) : listed;
+      if (!(await selects(image)) || !isUnused(image)) continue;
       deleted.push(...(await this.#untag(image, image.names)), await this.#delete(image));
       for (const chainId of layersOf(image)) gone.add(chainId);
     }
     for (const image of await images.list()) {
       for (const chainId of layersOf(image)) gone.delete(chainId);
     }
-    return { deleted, reclaimed: await this.sizes.sum(gone) };
+    const reclaimed = await this.sizes.sum(gone);
+    this.sizes.forget(gone);
+    return { deleted, reclaimed };
   }
 
-  /** A service or a stack's revision needs it, and no registry could supply it again. */
-  async #isIrreplaceable(image: NamedImage): Promise<boolean> {
-    return !image.pulled && this.#parts.imageUsage.isNeeded(image).catch(() => true);
+  /** Without a leader, only an image that a registry could supply again counts as unneeded. */
+  async #isNeeded(image: NamedImage): Promise<boolean> {
+    return this.#parts.imageUsage.isNeeded(image).catch(() => !image.pulled);
   }
 
   async #isLocalOnly({ manifestDescriptor }: StoredImage): Promise<boolean> {

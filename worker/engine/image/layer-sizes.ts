@@ -37,6 +37,13 @@ export class LayerSizes {
     return size;
   }
 
+  forget(chainIds: Iterable<string>): void {
+    for (const chainId of chainIds) {
+      this.#own.delete(chainId);
+      this.#whole.delete(chainId);
+    }
+  }
+
   async #below(key: string): Promise<number> {
     const parent = await this.#snapshots.parent(key);
     if (!parent) return 0;

@@ -107,6 +107,8 @@ export interface ImagesApi {
   /** Stores the one image of an untrusted archive by digest, for `stack` alone. Sets no tag. */
   upload(stack: string, tar: AsyncIterable<Buffer>): Promise<ImageDetail>;
   uploadUsage(stack: string, layers?: readonly string[]): Promise<UploadUsage>;
+  /** Protects a running deploy's images from collection and prunes. No references end the lease. */
+  lease(stack: string, id: string, references: readonly string[]): void;
   /** Imports a root filesystem as a single layer. */
   import(
     tar: AsyncIterable<Buffer>,
@@ -125,7 +127,7 @@ export interface ImagesApi {
   list(): Promise<readonly ImageSummary[]>;
   /** By id, id prefix or reference. Throws SWM_NOT_FOUND `No such image: x:latest`. */
   inspect(reference: string): Promise<ImageDetail>;
-  tag(reference: string, repo: string, tag: string): Promise<void>;
+  tag(reference: string, repo: string, tag: string, setBy?: 'deploy' | 'user'): Promise<void>;
   /** Returns the API's [{Untagged|Deleted}]. Throws SWM_CONFLICT if a container uses the image. */
   remove(
     reference: string,

@@ -14,10 +14,14 @@ export async function withLease<T>(
   action: (lease: string) => Promise<T>,
 ): Promise<T> {
   await createLease(client, name, now);
+  // What a failed action stored may have filled the disk.
+  let collect = true;
   try {
-    return await action(name);
+    const result = await action(name);
+    collect = false;
+    return result;
   } finally {
-    await deleteLease(client, name);
+    await deleteLease(client, name, { collect });
   }
 }
 

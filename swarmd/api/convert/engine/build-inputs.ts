@@ -12,6 +12,7 @@ import { JsonReader } from '../../../../common/formats/json/reader.ts';
 import { decodeText } from '../../../../common/formats/text-file.ts';
 import { BUILD_LIMITS, CONTEXT_LIMITS } from '../../../../common/limits/image.ts';
 import { checkLimit, type Limit } from '../../../../common/limits/limit.ts';
+import { validateStackName } from '../../../../manager/index.ts';
 
 /** Splits the body of `POST /build` into `length` bytes of inputs, and the tar. Throws SWM_INVALID_ARGUMENT. */
 export async function readBuildInputs(
@@ -49,7 +50,10 @@ function inputsFromApi(json: JsonReader): BuildInputs {
   const context = json.object('Context');
   const dockerfile = Buffer.from(context?.string('Dockerfile') ?? '');
   checkLimit(BUILD_LIMITS.dockerfile, 'Dockerfile', dockerfile.length);
+  const Stack = json.string('Stack');
+  if (Stack) validateStackName(Stack);
   return {
+    ...(Stack && { Stack }),
     ...(context && { Context: { ...cachedContext(context), Dockerfile: decodeText(dockerfile) } }),
     Directories: each('Directories', BUILD_LIMITS.contexts, (map, name) =>
       cachedContext(named(map, name)),

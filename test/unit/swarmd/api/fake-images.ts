@@ -20,6 +20,8 @@ export class FakeImages implements ImagesApi {
   /** The credentials of the last pull. */
   auth: RegistryAuth | undefined;
 
+  lease(): void {}
+
   async pull(
     reference: string,
     options: { auth?: RegistryAuth; progress?: Progress; signal?: AbortSignal },

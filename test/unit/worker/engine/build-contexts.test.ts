@@ -37,7 +37,11 @@ const entryAt = (path: string, more: Partial<ContextEntry> = {}): ContextEntry =
 function setUp(t: TestContext, maxBytes = 2 ** 30) {
   const [source, state] = [new ProjectDirectory(), new ProjectDirectory()];
   t.after(() => [source, state].map((one) => one.remove()));
-  const open = () => new ContextCache({ clock: systemClock }, { dir: state.path, maxBytes });
+  const open = () =>
+    new ContextCache(
+      { clock: systemClock, reclaimer: { reclaim: async () => false } },
+      { dir: state.path, maxBytes },
+    );
   const node = { cache: open() };
   const api = {
     upload: async (_method: string, _path: string, body: Readable) =>

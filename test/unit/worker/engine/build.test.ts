@@ -239,6 +239,8 @@ echo "$@" >> ${dir}/calls
           events,
           images: images as ImagesApi,
           logger: { warn() {} },
+          reclaimer: { reclaim: async () => false, retrying: (action) => action() },
+          onBuildEnd() {},
           networks,
         },
         init,

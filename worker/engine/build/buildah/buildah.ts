@@ -5,6 +5,7 @@ import type { Clock } from '../../../../common/async/clock.ts';
 import { failedPrecondition, invalid, type SwarmError } from '../../../../common/base/errors.ts';
 import { errorCode } from '../../../../common/base/system-errors.ts';
 import { atNormalPriority } from '../../../../common/system/process/priority.ts';
+import { isDiskFull } from '../../../runtime/image/store/disk-full.ts';
 import { kill } from '../../../runtime/system/processes.ts';
 import { FailedStep } from '../failed-step.ts';
 
@@ -96,8 +97,10 @@ function failure(problem: string): SwarmError {
   const said = reasonIn(problem);
   const [, code] = /exit status (\d+)$/.exec(said) ?? [];
   const reason = /exec format error/i.test(problem) ? `${said}. ${WRONG_PLATFORM}` : said;
-  if (code !== undefined) return new FailedStep(reason, Number(code));
-  return invalid(reason);
+  const error = code === undefined ? invalid(reason) : new FailedStep(reason, Number(code));
+  // The reason of a failed step has only its exit code.
+  if (isDiskFull(problem)) error.cause = new Error('no space left on device');
+  return error;
 }
 
 /** Its last line that is an error; else the last of all. */

@@ -1,3 +1,4 @@
+import type { StatsFs } from 'node:fs';
 import { mkdir, mkdtemp, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -24,9 +25,10 @@ import {
   PAGE_LIST,
 } from '../../../../common/docker/build/inputs.ts';
 import type { TarMember } from '../../../../common/formats/tar/reader.ts';
-import { CONTEXT_LIMITS } from '../../../../common/limits/image.ts';
+import { CONTEXT_LIMITS, IMAGE_GC_LIMITS } from '../../../../common/limits/image.ts';
 import { checkLimit } from '../../../../common/limits/limit.ts';
 import { tarEntries } from '../../../runtime/image/archive/tar-entries.ts';
+import type { Reclaimer } from '../../disk/reclaimer.ts';
 import { removePath } from '../remove-path.ts';
 import { BlobStore, onDisk } from './blob-store.ts';
 import { updateTree } from './update-tree.ts';
@@ -44,6 +46,7 @@ interface Tree {
   readonly dir: string;
   readonly pages: readonly string[];
   readonly bytes: number;
+  readonly usedAt: number;
 }
 
 export interface CheckedOut {
@@ -57,6 +60,7 @@ export interface CheckedOut {
  */
 export class ContextCache {
   readonly #clock: Clock;
+  readonly #reclaimer: Pick<Reclaimer, 'reclaim'>;
   readonly #blobs: BlobStore;
   readonly #treesDir: string;
   readonly #maxBytes: number;
@@ -66,9 +70,15 @@ export class ContextCache {
   readonly #uploads = new Map<string, { activeAt: number }>();
   /** Undefined until the blobs of previous runs are counted. */
   #blobBytes: number | undefined;
+  /** Since unreferenced blobs were last removed. Those of previous runs may belong to any context. */
+  #receivedBytes = 0;
 
-  constructor({ clock }: { clock: Clock }, init: { dir: string; maxBytes?: number }) {
+  constructor(
+    { clock, reclaimer }: { clock: Clock; reclaimer: Pick<Reclaimer, 'reclaim'> },
+    init: { dir: string; maxBytes?: number },
+  ) {
     this.#clock = clock;
+    this.#reclaimer = reclaimer;
     this.#blobs = new BlobStore(join(init.dir, 'blobs'));
     this.#treesDir = join(init.dir, 'trees');
     this.#maxBytes = init.maxBytes ?? CONTEXT_LIMITS.cache.max;
@@ -78,6 +88,7 @@ export class ContextCache {
   async receive(tar: AsyncIterable<Buffer>): Promise<string[]> {
     await mkdir(this.#blobs.dir, { recursive: true, mode: 0o700 });
     let { free } = await this.#diskSpace();
+    let written = 0;
     const upload = { activeAt: 0 };
     let pages: string[] | undefined;
     for await (const member of tarEntries(tar)) {
@@ -91,12 +102,19 @@ export class ContextCache {
       // The file is stored again in its tree.
       free -= 2 * bytes;
       if (free < 0) {
+        const needed = written + 2 * bytes;
+        await this.#reclaimer.reclaim((disk) => freeBytesOf(disk) >= needed);
+        free = (await this.#diskSpace()).free - needed;
+      }
+      if (free < 0) {
         throw failedPrecondition(
           'the node lacks disk space for the build context',
           'List unneeded files in .dockerignore, or free disk space with "swarmctl builder prune".',
         );
       }
       await this.#blobs.write(member);
+      written += bytes;
+      this.#receivedBytes += bytes;
       if (this.#blobBytes !== undefined) this.#blobBytes += bytes;
     }
     return this.#missing(pages ?? []);
@@ -114,7 +132,7 @@ export class ContextCache {
       const dir = known && before ? known.dir : await mkdtemp(`${this.#treesDir}/`);
       const parts = { blobs: this.#blobs, clock: this.#clock };
       await updateTree(parts, dir, before?.manifest ?? new Map(), manifest);
-      this.#trees.set(Key, { dir, pages: Pages, bytes });
+      this.#trees.set(Key, { dir, pages: Pages, bytes, usedAt: this.#clock.now() });
       for (const page of Pages) this.#uploads.delete(page);
       return { dir, manifest };
     } catch (error) {
@@ -133,7 +151,8 @@ export class ContextCache {
     this.#blobBytes ??= await this.#blobs.sweep(() => true);
     const max = this.#blobBytes > 0 ? (await this.#diskSpace()).max : this.#maxBytes;
     const treeBytes = () => [...this.#trees.values()].reduce((sum, { bytes }) => sum + bytes, 0);
-    if (this.#blobBytes + treeBytes() > max) {
+    const superseded = this.#receivedBytes - treeBytes();
+    if (this.#blobBytes + treeBytes() > max || superseded > IMAGE_GC_LIMITS.supersededFiles.max) {
       for (const key of this.#trees.keys()) if (2 * treeBytes() > max) this.#trees.delete(key);
       await this.#removeUnreferenced();
     }
@@ -141,6 +160,28 @@ export class ContextCache {
     for (const name of await readdir(this.#treesDir).catch(() => [])) {
       if (!kept.has(join(this.#treesDir, name))) await removePath(join(this.#treesDir, name));
     }
+  }
+
+  /** Keeps the blobs of a context until its next checkout. */
+  protect({ Pages }: CachedContext): void {
+    for (const page of Pages) this.#uploads.set(page, { activeAt: this.#clock.monotonic() });
+  }
+
+  async expire(usedSince: number): Promise<void> {
+    if ([...this.#trees.values()].some(({ usedAt }) => usedAt < usedSince))
+      await this.evict(usedSince);
+  }
+
+  /** Removes old versions of files, and the contexts not `usedSince`. Resolves with whether there were any. */
+  async evict(usedSince: number): Promise<boolean> {
+    const [trees, bytes] = [
+      this.#trees.size,
+      this.#blobBytes ?? (await this.#blobs.sweep(() => true)),
+    ];
+    for (const [key, { usedAt }] of this.#trees) if (usedAt < usedSince) this.#trees.delete(key);
+    await this.trim();
+    await this.#removeUnreferenced();
+    return this.#trees.size < trees || (this.#blobBytes ?? 0) < bytes;
   }
 
   async prune(): Promise<void> {
@@ -210,15 +251,20 @@ export class ContextCache {
       for (const { digest } of await this.#page(page).catch(() => [])) kept.add(digest);
     }
     this.#blobBytes = await this.#blobs.sweep((digest) => kept.has(digest));
+    this.#receivedBytes = 0;
   }
 
   async #diskSpace(): Promise<{ free: number; max: number }> {
-    const { bavail, blocks, bsize } = await statfs(this.#blobs.dir);
+    const disk = await statfs(this.#blobs.dir);
     return {
-      free: bavail * bsize - Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE),
-      max: Math.min(this.#maxBytes, blocks * bsize * CACHE_SHARE),
+      free: freeBytesOf(disk),
+      max: Math.min(this.#maxBytes, disk.blocks * disk.bsize * CACHE_SHARE),
     };
   }
+}
+
+function freeBytesOf({ bavail, blocks, bsize }: StatsFs): number {
+  return bavail * bsize - Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE);
 }
 
 async function pageList({ content, entry }: TarMember): Promise<string[]> {

@@ -4,7 +4,13 @@ import type { ContainerConfig } from '../../config-types.ts';
 import { withLease } from '../../containerd/lease.ts';
 import { parentMounts, readOnlyMounts } from '../../rootfs.ts';
 import type { StoredImage } from '../store/store.ts';
-import { type Descriptor, type ImageConfig, MediaType, OWNER_FIELD } from '../store/types.ts';
+import {
+  BUILT_FOR_FIELD,
+  type Descriptor,
+  type ImageConfig,
+  MediaType,
+  OWNER_FIELD,
+} from '../store/types.ts';
 import type { ImportComponents } from './import.ts';
 
 export interface CommitInit {
@@ -40,7 +46,13 @@ export async function commitImage(
       if (!diff) throw new Error('containerd did not create a layer');
       return { mediaType: MediaType.ociLayer, digest: diff.digest, size: diff.size };
     });
-    const { history = [], rootfs, [OWNER_FIELD]: _owner, ...inherited } = parent.config;
+    const {
+      history = [],
+      rootfs,
+      [OWNER_FIELD]: _owner,
+      [BUILT_FOR_FIELD]: _stack,
+      ...inherited
+    } = parent.config;
     const created = new Date(now()).toISOString();
     const by = author ? { author } : {};
     const imageConfig: ImageConfig = {

@@ -94,7 +94,7 @@ class Loader {
     for (const descriptor of index.manifests) {
       const target = await this.#manifestOf(descriptor);
       if (!target) continue;
-      const image = await this.#parts.assembler.finish(target, this.#lease);
+      const image = await this.#parts.assembler.finish(target, this.#lease, { isLoaded: true });
       const own = NAME_ANNOTATIONS.map((key) => descriptor.annotations?.[key]).find(isReference);
       const same = byId.get(image.id);
       const names = same?.RepoTags ?? (own ? [own] : []);
@@ -110,7 +110,9 @@ class Loader {
       const config = await this.#archive.document(Config);
       if (!this.#isWanted(config)) continue;
       const layers = Layers.map((path) => this.#archive.layer(path));
-      const image = await this.#parts.assembler.build(config, layers, this.#lease);
+      const image = await this.#parts.assembler.build(config, layers, this.#lease, {
+        isLoaded: true,
+      });
       loaded.push(await this.#name(image, RepoTags ?? []));
     }
     return loaded.flat();

@@ -27,14 +27,16 @@ export interface UploadInit {
   /** The layers of the stack's earlier uploads, by digest. The archive may link to these, and no others. */
   readonly ownLayers: ReadonlyMap<string, Descriptor>;
   /** Called before `bytes` more are written to disk. Throws to refuse them. */
-  readonly reserve: (bytes: number) => void;
+  readonly reserve: (bytes: number) => Promise<void>;
+  /** Called before the image is stored. */
+  readonly onId: (id: string) => void;
 }
 
 /** The image gets one name: its digest in the stack's repository. */
 export async function storeUpload(
   components: UploadComponents,
   body: Bytes,
-  { leaseId: lease, ownLayers, reserve, stack }: UploadInit,
+  { leaseId: lease, onId, ownLayers, reserve, stack }: UploadInit,
 ): Promise<StoredImage> {
   const { assembler, client, content, images, now } = components;
   await createLease(client, lease, now());
@@ -43,7 +45,7 @@ export async function storeUpload(
     const tar = tapped(await plainTar(body), ({ length }) => {
       received += length;
       checkLimit(UPLOAD_LIMITS.image, 'archive', received);
-      reserve(length);
+      return reserve(length);
     });
     const archive = await readArchive(content, tar, lease, { isUntrusted: true });
     const { config, layers } = await soleImage(archive, async (digest) => {
@@ -59,7 +61,7 @@ export async function storeUpload(
       const diffId = await scanLayer(content.stream(digest), (bytes) => {
         unpacked += bytes;
         checkLimit(UPLOAD_LIMITS.image, 'unpacked image', unpacked);
-        reserve(bytes);
+        return reserve(bytes);
       });
       // The unpacker reuses a snapshot by its declared diff ID, which could be another stack's.
       if (diffId !== config.rootfs.diff_ids[index])
@@ -70,6 +72,7 @@ export async function storeUpload(
     const owned = Buffer.from(
       JSON.stringify({ ...config, [OWNER_FIELD]: stack, 'swarm/blobs': blobs }),
     );
+    onId(sha256(owned));
     const image = await assembler.build(owned, layers, lease);
     const { digest } = image.manifestDescriptor;
     await content.label(digest, { [LOCAL_ONLY_LABEL]: 'yes' });
@@ -112,18 +115,18 @@ async function soleImage(
 }
 
 /** Resolves with the layer's diff ID. Reports its unpacked size in increments, without writing it. */
-async function scanLayer(blob: Bytes, onBytes: (bytes: number) => void): Promise<string> {
+async function scanLayer(blob: Bytes, onBytes: (bytes: number) => Promise<void>): Promise<string> {
   const hash = createHash('sha256');
   const sizes = { stream: 0, files: 0 };
   // Sparse and small files take more space than their stream; headers and padding take less.
   const grow = (key: keyof typeof sizes, bytes: number) => {
     const before = Math.max(sizes.stream, sizes.files);
     sizes[key] += bytes;
-    onBytes(Math.max(sizes.stream, sizes.files) - before);
+    return onBytes(Math.max(sizes.stream, sizes.files) - before);
   };
   const tar = tapped(await decompressed(blob), (chunk) => {
     hash.update(chunk);
-    grow('stream', chunk.length);
+    return grow('stream', chunk.length);
   });
   let previous: readonly string[] = [];
   try {
@@ -132,7 +135,10 @@ async function scanLayer(blob: Bytes, onBytes: (bytes: number) => void): Promise
       // Unpacking also creates the parent directories that have no entry.
       const firstNew = path.findIndex((name, depth) => name !== previous[depth]);
       const parents = firstNew < 0 ? 0 : path.length - 1 - firstNew;
-      grow('files', BLOCK_BYTES * (parents + Math.max(1, Math.ceil(entry.size / BLOCK_BYTES))));
+      await grow(
+        'files',
+        BLOCK_BYTES * (parents + Math.max(1, Math.ceil(entry.size / BLOCK_BYTES))),
+      );
       previous = path;
     }
   } finally {
@@ -144,10 +150,10 @@ async function scanLayer(blob: Bytes, onBytes: (bytes: number) => void): Promise
 
 async function* tapped(
   source: Bytes,
-  onChunk: (chunk: Uint8Array) => void,
+  onChunk: (chunk: Uint8Array) => Promise<void>,
 ): AsyncGenerator<Uint8Array, void> {
   for await (const chunk of source) {
-    onChunk(chunk);
+    await onChunk(chunk);
     yield chunk;
   }
 }

@@ -15,6 +15,8 @@ export interface AssemblerComponents {
 
 /** Makes images out of blobs that are in the content store. */
 export class Assembler {
+  /** Repeats an unpack after a full disk, since the stream that brought the layer cannot be repeated. */
+  retrying = (unpack: () => Promise<unknown>): Promise<unknown> => unpack();
   readonly #parts: AssemblerComponents;
 
   constructor(components: AssemblerComponents) {
@@ -22,7 +24,12 @@ export class Assembler {
   }
 
   /** Writes a manifest for `config` and `layers`, then `finish`es the image. */
-  async build(config: Buffer, layers: readonly Descriptor[], lease: string): Promise<StoredImage> {
+  async build(
+    config: Buffer,
+    layers: readonly Descriptor[],
+    lease: string,
+    options?: FinishOptions,
+  ): Promise<StoredImage> {
     const { content } = this.#parts;
     const descriptor = await content.writeBuffer(config, MediaType.ociConfig, { lease });
     const manifest: Manifest = {
@@ -36,7 +43,7 @@ export class Assembler {
       MediaType.ociManifest,
       { lease },
     );
-    return this.finish(target, lease);
+    return this.finish(target, lease, options);
   }
 
   /** Reads an arriving image whose manifest and config are stored. Throws SWM_INVALID_ARGUMENT over a limit. */
@@ -56,27 +63,34 @@ export class Assembler {
    * Unpacks an image whose manifest and config are stored, and records it under its id. Its layers
    * may still be on their way: each is waited for by `before`.
    */
-  async finish(target: Descriptor, lease: string, hooks: LayerHooks = {}): Promise<StoredImage> {
+  async finish(
+    target: Descriptor,
+    lease: string,
+    options: FinishOptions = {},
+  ): Promise<StoredImage> {
     const { content, images, unpacker, snapshotter } = this.#parts;
     const image = await this.admit(target);
     const { manifest, config } = image;
     const diffIds = config.rootfs.diff_ids;
     const chain = chainIds(diffIds);
     for (const [index, layer] of manifest.layers.entries()) {
-      await hooks.before?.(layer, index);
+      await options.before?.(layer, index);
       const chainId = chain[index] as string;
       const parent = chain[index - 1] ?? '';
-      await unpacker.apply(layer, { chainId, parent, diffId: diffIds[index] as string }, lease);
-      await hooks.after?.(layer, index);
+      const diffId = diffIds[index] as string;
+      await this.retrying(() => unpacker.apply(layer, { chainId, parent, diffId }, lease));
+      await options.after?.(layer, index);
     }
     await labelImage(content, target.digest, { manifest, diffIds, snapshotter });
-    await images.setId(image);
+    await images.setId(image, options);
     return image;
   }
 }
 
-/** Called around the unpacking of each layer, lowest first. */
-export interface LayerHooks {
+export interface FinishOptions {
+  /** The image comes from a user's archive. */
+  readonly isLoaded?: boolean;
+  /** Called around the unpacking of each layer, lowest first. */
   before?(layer: Descriptor, index: number): Promise<void>;
   after?(layer: Descriptor, index: number): Promise<void>;
 }

@@ -23,6 +23,10 @@ const PINNED_TAG_LABEL = 'swarm/pinned-tag';
 const PARENT_LABEL = 'swarm/parent';
 /** On the record of an ID: `name@digest`, if the image last arrived by a pull from that registry. */
 const ORIGIN_LABEL = 'swarm/pulled-from';
+/** On the record of an ID: the image came from an archive, so this may be its only copy. */
+const LOADED_LABEL = 'swarm/loaded';
+/** On a tag that a deploy set: the digest of its target then. */
+const DEPLOY_TAG_LABEL = 'swarm/deploy-tag';
 
 /** One image: everything that follows from its config's digest. */
 export interface StoredImage {
@@ -41,10 +45,12 @@ export interface ImageName {
   readonly repoDigest: string;
   /** Since when it stands for that, in ms since 1970. */
   readonly setAt: number;
+  readonly isDeployTag?: true;
 }
 
 export interface NamedImage extends StoredImage {
   readonly names: readonly ImageName[];
+  readonly isLoaded?: true;
   /** The ID of the image that it was committed from, if that is still stored. */
   readonly parent?: string;
   /** From which registry, as `name@digest`, and when; absent for every other origin. */
@@ -87,8 +93,11 @@ export class ImageStore {
         if (!isDigest(record.name)) entry.names.push(nameOf(record));
         const from = record.labels[ORIGIN_LABEL];
         if (from) entry.image = { ...image, pulled: { from, at: nameOf(record).setAt } };
+        if (record.labels[LOADED_LABEL]) entry.image = { ...entry.image, isLoaded: true };
       }),
     );
+    const stored = new Set(records.map(({ target }) => target?.digest));
+    for (const digest of this.#loaded.keys()) if (!stored.has(digest)) this.#loaded.delete(digest);
     const parents = new Map(records.map(({ name, labels }) => [name, labels[PARENT_LABEL] ?? '']));
     const parentOf = ({ id }: StoredImage) => {
       const parent = parents.get(id) ?? '';
@@ -151,10 +160,18 @@ export class ImageStore {
    * Makes `name` stand for `target`, whatever it stood for before. Without `repoDigest` it keeps that
    * which it had for the same image.
    */
-  async setName(name: string, target: Descriptor, repoDigest?: string): Promise<void> {
+  async setName(
+    name: string,
+    target: Descriptor,
+    repoDigest?: string,
+    setBy?: 'deploy' | 'user',
+  ): Promise<void> {
     const before = repoDigest === undefined ? await this.get(name) : undefined;
     const known = before?.target.digest === target.digest ? before.repoDigest : repoDigest;
-    await this.#put(name, target, known ? { [PULLED_LABEL]: known } : {}, `labels.${PULLED_LABEL}`);
+    await this.#put(name, target, {
+      [PULLED_LABEL]: known ?? '',
+      ...(setBy && { [DEPLOY_TAG_LABEL]: setBy === 'deploy' ? target.digest : '' }),
+    });
   }
 
   /** As `get`, but a digest also finds a tag that was pulled with it. */
@@ -171,12 +188,9 @@ export class ImageStore {
       .sort((a, b) => b.setAt - a.setAt);
   }
 
-  async #put(
-    name: string,
-    target: Descriptor,
-    labels: Record<string, string>,
-    labelMask = 'labels',
-  ): Promise<void> {
+  /** Changes only the given labels. An empty value removes one. */
+  async #put(name: string, target: Descriptor, changes: Record<string, string>): Promise<void> {
+    const labels = Object.fromEntries(Object.entries(changes).filter(([, value]) => value));
     const { images } = this.#client;
     const { mediaType, digest, size } = target;
     const image = { name, target: { mediaType, digest, size, annotations: {} }, labels };
@@ -184,19 +198,19 @@ export class ImageStore {
       await this.#client.call(images.create, CreateImageRequest.fromPartial({ image }));
     } catch (error) {
       if (!isAlreadyExists(error)) throw error;
-      const updateMask = ['target', labelMask];
+      const updateMask = ['target', ...Object.keys(changes).map((key) => `labels.${key}`)];
       const request = UpdateImageRequest.fromPartial({ image, updateMask });
       await this.#client.call(images.update, request);
     }
   }
 
   /** Keeps an image by its ID, as every stored image is. `pulledFrom` allows its garbage collection. */
-  async setId(image: StoredImage, pulledFrom?: string): Promise<void> {
-    await this.#put(
-      image.id,
-      image.manifestDescriptor,
-      pulledFrom ? { [ORIGIN_LABEL]: pulledFrom } : {},
-    );
+  async setId(image: StoredImage, { isLoaded = false, pulledFrom = '' } = {}): Promise<void> {
+    await this.#put(image.id, image.manifestDescriptor, {
+      [ORIGIN_LABEL]: pulledFrom,
+      [PARENT_LABEL]: '',
+      ...(isLoaded && { [LOADED_LABEL]: 'yes' }),
+    });
   }
 
   async setParent({ id, manifestDescriptor }: StoredImage, parentId: string): Promise<void> {
@@ -279,7 +293,9 @@ function noSuchImage(text: string): SwarmError {
 function nameOf(record: Image): ImageName {
   const repoDigest = record.labels[PULLED_LABEL] ?? '';
   const setAt = record.updatedAt?.getTime() ?? 0;
-  return { name: record.name, target: descriptorOf(record), repoDigest, setAt };
+  const target = descriptorOf(record);
+  const isDeployTag = record.labels[DEPLOY_TAG_LABEL] === target.digest;
+  return { name: record.name, target, repoDigest, setAt, ...(isDeployTag && { isDeployTag }) };
 }
 
 function descriptorOf(record: Image): Descriptor {

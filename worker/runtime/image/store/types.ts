@@ -46,8 +46,18 @@ export function ownerOf(config: ImageConfig): string | undefined {
   return typeof owner === 'string' && owner !== '' ? owner : undefined;
 }
 
+/** Names the stack whose deploy built the image on a node. Unlike an owner, it restricts no use. */
+export const BUILT_FOR_FIELD = 'swarm/built-for';
+
+/** The stack whose deploy built or uploaded the image. */
+export function stackOf(config: ImageConfig): string | undefined {
+  const stack = ownerOf(config) ?? config[BUILT_FOR_FIELD];
+  return typeof stack === 'string' && stack !== '' ? stack : undefined;
+}
+
 export interface ImageConfig {
   readonly [OWNER_FIELD]?: unknown;
+  readonly [BUILT_FOR_FIELD]?: unknown;
   readonly architecture: string;
   readonly os: string;
   readonly variant?: string;

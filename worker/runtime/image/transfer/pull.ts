@@ -227,7 +227,7 @@ export class Puller {
       await this.#keepIndexes(selection, { labels, lease });
       await images.setName(name, stored.manifestDescriptor, top.descriptor.digest);
       const origin = canonicalName({ ...reference, digest: top.descriptor.digest });
-      if (source.repository) await images.setId(stored, origin);
+      if (source.repository) await images.setId(stored, { pulledFrom: origin });
       return stored;
     });
     const image = await pulled.catch((error: unknown) => {

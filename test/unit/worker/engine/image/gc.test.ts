@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it, test } from 'node:test';
 import { pack } from 'tar-stream';
-import { gcCandidates, usedPercent } from '../../../../../worker/engine/image/gc-policy.ts';
+import { gcCandidates, usedPercent } from '../../../../../worker/engine/image/gc/policy.ts';
 import type { ImageName } from '../../../../../worker/runtime/image/store/store.ts';
 import { eventually, Lab, skipReason } from '../harness.ts';
 import { RegistryServer } from '../registry-server.ts';
@@ -45,7 +45,7 @@ test('disk usage counts reserved blocks as df does, and inodes too', () => {
 });
 
 describe('on a small disk', { skip: skipReason }, () => {
-  const policy = { enabled: true, highPercent: 100, lowPercent: 0, minAgeMs: 0 };
+  const policy = { enabled: true, highPercent: 100, lowPercent: 0, minAgeMs: 0, cacheMaxAgeMs: 0 };
   let lab: Lab;
   let registry: RegistryServer;
   let stateDir: string;
@@ -133,10 +133,10 @@ describe('on a small disk', { skip: skipReason }, () => {
     await engine.images.tag(tagged.id, 'mine', 'latest');
 
     collector.configure({ ...policy, enabled: false });
-    assert.equal(await collector.makeRoom(), false);
+    assert.equal(await engine.reclaimer.reclaim(() => false), false);
     engine.setNeededImages(() => Promise.reject(new Error('no manager')));
     collector.configure(policy);
-    assert.equal(await collector.makeRoom(), false);
+    assert.equal(await engine.reclaimer.reclaim(() => false), false);
 
     engine.setNeededImages(async (keys) =>
       keys.filter((key) => kept.rollback.digest.endsWith(key)),

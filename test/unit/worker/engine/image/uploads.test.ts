@@ -124,9 +124,16 @@ describe('an uploaded image', { skip: skipReason }, () => {
     assert.match((await lab.engine.images.uploadUsage('d')).Refusal ?? '', /over the limit of 1/);
   });
 
-  it('is collected an hour after its last use, unless no manager answers', async (t) => {
+  it('is collected once it is unused and has waited an hour for its deploy, unless no manager answers', async (t) => {
     const { clock, engine } = lab;
     const [needed] = [await upload('f', 'needed'), await upload('f', 'unused')];
+    engine.images.collector.configure({
+      enabled: false,
+      highPercent: 100,
+      lowPercent: 100,
+      minAgeMs: 30 * 60_000,
+      cacheMaxAgeMs: 0,
+    });
     let skipped = 0;
     for (const method of ['now', 'monotonic'] as const) {
       const read = clock[method].bind(clock);
@@ -134,7 +141,7 @@ describe('an uploaded image', { skip: skipReason }, () => {
     }
     const imagesAfter = async (minutes: number) => {
       skipped += minutes * 60_000;
-      await engine.images.uploads.collectIfDue();
+      await engine.images.collector.collect();
       return (await engine.images.uploadUsage('f')).Images;
     };
     assert.equal(await imagesAfter(30), 2);

@@ -1,4 +1,7 @@
-import type { NamedImage } from '../../runtime/image/store/store.ts';
+import { IMAGE_GC_LIMITS } from '../../../../common/limits/image.ts';
+import type { NamedImage } from '../../../runtime/image/store/store.ts';
+import { stackOf } from '../../../runtime/image/store/types.ts';
+import { isTag } from '../names.ts';
 
 export interface ImageGcPolicy {
   readonly enabled: boolean;
@@ -7,6 +10,8 @@ export interface ImageGcPolicy {
   readonly lowPercent: number;
   /** Since an image was last pulled or used. */
   readonly minAgeMs: number;
+  /** Since a build last used a part of its cache. */
+  readonly cacheMaxAgeMs: number;
 }
 
 /** Fields of statfs(2). */
@@ -49,4 +54,20 @@ export function gcCandidates<T extends ImageFacts>(
 /** A pull would restore it under every name: it came from a registry, and nobody has tagged it since. */
 function isReplaceable({ names, pulled }: ImageFacts['image']): boolean {
   return pulled !== undefined && names.every(({ repoDigest }) => repoDigest !== '');
+}
+
+/** A deploy built or uploaded it, here or on a peer, and no user has loaded or tagged it on this node. */
+export function isDeployImage({ config, isLoaded, names, pulled }: NamedImage): boolean {
+  if (!stackOf(config) || isLoaded || pulled) return false;
+  return names.every((name) => !isTag(name) || name.isDeployTag);
+}
+
+/** Of the unused images of deploys, least recently used first. The last few may save a repeated deploy its build. */
+export function expiredImages<T extends { readonly usedAt: number }>(
+  unused: readonly T[],
+  minAgeMs: number,
+  now: number,
+): T[] {
+  const excess = unused.length - IMAGE_GC_LIMITS.spareImages.max;
+  return unused.filter(({ usedAt }, index) => index < excess || now - usedAt >= minAgeMs);
 }
