@@ -171,7 +171,11 @@ function createDashboard(context: DaemonContext, node: SwarmNodeApi): Dashboard 
   );
 }
 
-function createImageCopies(context: DaemonContext, engine: Engine, node: SwarmNodeApi): ImageCopies | undefined {
+function createImageCopies(
+  context: DaemonContext,
+  engine: Engine,
+  node: SwarmNodeApi,
+): ImageCopies | undefined {
   const { options, parts } = context;
   if (options.imageExchange !== 'true') return undefined;
   const keepImage = imageKeeper(engine, options.stateDir);

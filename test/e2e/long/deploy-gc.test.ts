@@ -69,7 +69,6 @@ test('images and the build cache level off, and unchanged steps stay cached', {
   await swarmctl(`build -t by-hand ${project.path}/app`);
   for (let version = 2; version <= DEPLOYS; version++) {
     await deploy(version);
-    console.log(await sh(`du -smx ${STATE} | xargs; du -sm ${STATE}/build/* | xargs`)); // DEBUG
   }
   assert.equal(await stamp(), first);
   await converges(async () => {
@@ -87,7 +86,7 @@ test('a step that fills the disk is repeated after an eviction', { skip }, async
 
 test("the oldest revision and the user's images have stayed", { skip }, async () => {
   const oldest = DEPLOYS + 1 - 9;
-  await swarmctl(`stack rollback shop --to ${oldest}`);
+  await swarmctl(`stack rollback shop ${oldest}`);
   await serves(oldest);
   await swarmctl('image inspect tagged by-hand');
 });

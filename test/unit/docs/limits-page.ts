@@ -5,7 +5,7 @@ import type { Limit, LimitTable } from '../../../common/limits/limit.ts';
 
 export const PAGE = 'docs/reference/limits.md';
 const DIRECTORY = 'common/limits';
-const ACRONYMS = /\b(api|http|dns|json|cli)\b/gi;
+const ACRONYMS = /\b(api|gc|http|dns|json|cli)\b/gi;
 
 const INTRO = `# Limits
 

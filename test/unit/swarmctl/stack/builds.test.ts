@@ -55,11 +55,27 @@ test('services with the same build are built once, and each gets its own tag', a
   assert.equal(stderr, '');
   assert.match(stdout, /^Built (\w+, ){2}\w+ in [\d.]+s\nStack app has no changes.\n$/);
   assert.equal(engine.requests.filter(({ path }) => path === '/build').length, 1);
-  const { Spec } = JSON.parse(String(engine.requests.at(-1)?.body));
+  const { Spec } = JSON.parse(
+    String(engine.requests.findLast(({ path }) => path.endsWith('/deploy'))?.body),
+  );
   for (const { Key, Spec: own } of Spec.Services) {
     const { Image } = own.TaskTemplate.ContainerSpec;
     assert.match(Image, new RegExp(`^app-${Key}:[0-9a-f]{12}@sha256:`));
   }
+});
+
+test('a deploy leases its images from before the build until it is sent or refused', async () => {
+  const steps = () =>
+    engine.requests
+      .flatMap(({ body, path }) => {
+        if (path.endsWith('/image-lease')) return `lease:${JSON.parse(String(body)).Images.length}`;
+        return /(build|deploy)$/.exec(path)?.[1] ?? [];
+      })
+      .join(' ');
+  await deploy(ONE, CACHED);
+  assert.match(steps(), /lease:1 build lease:2 deploy lease:0$/);
+  await deploy(ONE, CACHED, [], { 'POST /build': { status: 500 } });
+  assert.match(steps(), /lease:1 build lease:0$/);
 });
 
 test('builds that differ in anything are not merged', async () => {
