@@ -15,4 +15,9 @@ export const LOG_LIMITS = {
     max: 4 * 1024 * 1024,
     unit: 'bytes',
   },
+  containerd: {
+    subject: "containerd's log file; the older half is dropped",
+    max: 2 * 1024 * 1024,
+    unit: 'bytes',
+  },
 } as const satisfies LimitTable;

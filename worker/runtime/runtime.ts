@@ -286,6 +286,9 @@ export class Runtime implements Startable {
         if (check % CHECKS_PER_PATH_SEARCH === 0) {
           this.#runc.forgetPath();
           this.#daemon?.binary.forgetPath();
+          await this.#daemon
+            ?.trimLog()
+            .catch((err: unknown) => logger.debug({ err }, "failed to trim containerd's log"));
         }
         // A restart could interrupt a long call, and the next container start checks anyway.
         if (!this.client.isAwaited) await this.applyUpgrades();

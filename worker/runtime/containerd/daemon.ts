@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { closeSync, openSync } from 'node:fs';
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
+import { closeSync, createReadStream, openSync } from 'node:fs';
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 // Not the clock's `sleep`: its timers are unreferenced, and Node would exit while only this waits.
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,6 +8,7 @@ import type { Clock } from '../../../common/async/clock.ts';
 import { pollInterval } from '../../../common/async/poll-interval.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { errorMessage, SwarmError } from '../../../common/base/errors.ts';
+import { LOG_LIMITS } from '../../../common/limits/log.ts';
 import type { Logger } from '../../../common/log/logger.ts';
 import { isSocketListening } from '../../../common/net/socket-probe.ts';
 import { atNormalPriority } from '../../../common/system/process/priority.ts';
@@ -84,6 +85,18 @@ export class PrivateContainerd {
       await this.#end('SIGTERM');
       await this.#ensure();
     });
+  }
+
+  /** Cuts the log in place, because containerd keeps it open. */
+  async trimLog(): Promise<void> {
+    const { logFile } = this.paths;
+    const { max } = LOG_LIMITS.containerd;
+    const { size } = await stat(logFile);
+    if (size <= max) return;
+    const tail = Buffer.concat(
+      await createReadStream(logFile, { start: size - max / 2, end: size }).toArray(),
+    );
+    await writeFile(logFile, tail.subarray(tail.indexOf('\n') + 1));
   }
 
   /** Why the installed binary cannot take over from `running` now. */

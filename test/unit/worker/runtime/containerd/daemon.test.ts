@@ -96,3 +96,15 @@ test('one that ends instead is an error with the end of its log', async (t) => {
     message: 'containerd exited during startup: no disk space',
   });
 });
+
+test('a long log keeps its newest lines', async (t) => {
+  const dir = await tempDir(t);
+  const containerd = new PrivateContainerd(
+    { clock: new VirtualClock(), logger: silentLogger },
+    { stateDir: dir, runDir: dir },
+  );
+  await writeFile(containerd.paths.logFile, `${'warning\n'.repeat(400_000)}last\n`);
+  await containerd.trimLog();
+  const log = await readFile(containerd.paths.logFile, 'utf8');
+  assert.ok(log.length <= 2 ** 20 && log.startsWith('warning\n') && log.endsWith('last\n'));
+});
