@@ -15,6 +15,8 @@ const UPLOAD = `
 set -e
 mkdir -p /var/cache/swarm-ts
 rm -f /var/cache/swarm-ts/*.part
+# Packages of failed installations. A newer one may belong to a running installation.
+find /var/cache/swarm-ts -name '*.deb' -mtime +0 -delete
 trap 'rm -f "$1.$$.part"' EXIT
 cat >"$1.$$.part"
 [ "$(sha256sum <"$1.$$.part")" = "$2  -" ] || { echo 'the uploaded package has a wrong checksum' >&2; exit 1; }
