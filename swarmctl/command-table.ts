@@ -204,10 +204,11 @@ const PROGRAM: Table = {
     commands: { prune: () => import('./commands/image/builder-prune.ts') },
   },
   system: {
-    description: 'Inspect this node and its daemon',
+    description: 'Inspect this node and its daemon, and free disk space',
     commands: {
       ...SYSTEM,
       df: () => import('./commands/system/disk-usage.ts'),
+      prune: () => import('./commands/system/prune.ts'),
       'dial-stdio': () => import('./commands/system/dial-stdio.ts'),
     },
   },

@@ -80,8 +80,9 @@ export async function runCommandLine(argv: readonly string[], init: ProgramInit)
     });
     program.hook('postAction', async (_program, command) => {
       const other = ALL_NODES[commandPath(command)];
-      const { cluster, format, quiet } = command.opts();
-      if (!other || !clusterName(target) || cluster || format || quiet || isQuiet(options)) return;
+      const { cluster, format, node, quiet } = command.opts();
+      if (!other || !clusterName(target) || cluster || node || format || quiet || isQuiet(options))
+        return;
       // The table is out: a failure here must not fail the command.
       await (await import('./output/one-node.ts')).noteOneNode(context, other).catch(() => {});
     });

@@ -23,19 +23,33 @@ export interface PruneInit<T> {
   readonly report: (answer: T) => readonly string[];
 }
 
-/** `prune`: prints a warning and asks for confirmation first. */
-export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): Command {
+/** Adds `prune` with its flags, and without an action. */
+export function pruneCommand(
+  parent: Command,
+  init: Pick<PruneInit<unknown>, 'description' | 'all'>,
+): Command {
   const command = parent
     .command('prune')
     .description(init.description)
     .option('--filter <key=value>', 'filter by label=… or until=…', collect, [])
     .option('-f, --force', 'do not prompt for confirmation');
-  if (init.all) command.option('-a, --all', init.all);
-  return command.action(async (flags: PruneFlags) => {
-    if (!flags.force) {
-      context.out.write(`WARNING! ${init.warning(flags)}\n`);
-      if (!(await askYesNo(context, 'Are you sure you want to continue?'))) return;
-    }
+  return init.all ? command.option('-a, --all', init.all) : command;
+}
+
+export async function confirmPrune(
+  context: Context,
+  flags: PruneFlags,
+  warning: string,
+): Promise<boolean> {
+  if (flags.force) return true;
+  context.out.write(`WARNING! ${warning}\n`);
+  return askYesNo(context, 'Are you sure you want to continue?');
+}
+
+/** `prune`: prints a warning and asks for confirmation first. */
+export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T>): Command {
+  return pruneCommand(parent, init).action(async (flags: PruneFlags) => {
+    if (!(await confirmPrune(context, flags, init.warning(flags)))) return;
     const filters = [...(init.filters?.(flags) ?? []), ...flags.filter];
     const answer = await context.api.post<T>(init.path, { query: filtersQuery(filters) });
     for (const line of init.report(answer)) print(context, line);

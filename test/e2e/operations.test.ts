@@ -56,6 +56,12 @@ test("a task's API socket on a worker lists services and refuses writes", { skip
   assert.match(await curl('http://api/services'), /"Name":"web"/);
 });
 
+test('system prune reaches every node', { skip }, async () => {
+  const id = await lab.swarmctl(WORKER, 'create', '--label', 'junk', image('whoami'));
+  assert.ok((await swarmctl('--cluster system prune -f --filter label=junk')).includes(id.trim()));
+  assert.equal((await lab.trySwarmctl(WORKER, 'inspect', id.trim())).code, 1);
+});
+
 test("a stack's limits and the daemons' listeners refuse a service", { skip }, async () => {
   const create = 'service create -d --name small_web -l com.docker.stack.namespace=small';
   const refusal = async (flags: string) => (await attempt(`${create} ${flags} ${BUSYBOX}`)).stderr;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { ProjectDirectory } from '../support/project-directory.ts';
 import { Conversation } from './conversation.ts';
+import { explainedUsage } from './disk-usage.ts';
 import { CLIENT_ADDRESS, converges, image, inUrl, Lab, lines, noLab, QUICK } from './lab.ts';
 import { LoadedService } from './load/loaded-service.ts';
 
@@ -229,6 +230,7 @@ test('a standby copy replaces a volume that its node has lost', { skip }, async 
   await swarmctl('volume update --standby 1h books');
   const refusal = async () => (await lab.trySwarmctl(MANAGER, 'volume', 'promote', 'books')).stderr;
   await converges(async () => assert.match(await refusal(), /books is intact/));
+  assert.ok((await explainedUsage(lab, home)).has('Snapshots'));
 
   await lab.exec(home, 'rm', '-r', lab.stateFile(home, 'volumes/books/_data'));
   await swarmctl('service update -d --force --restart-delay 100ms ledger');

@@ -351,6 +351,14 @@ export class Engine implements EngineApi {
     return this.images.sizes.ofContainer(this.#entry(ref).id);
   }
 
+  async storage(keptCopies: readonly string[]): ReturnType<EngineApi['storage']> {
+    return (await import('./disk/storage.ts')).measureStorage(this.#parts, keptCopies);
+  }
+
+  async pruneCaches(): Promise<number> {
+    return (await import('./disk/storage.ts')).pruneCaches(this.reclaimer, this.#parts.dirs.state);
+  }
+
   logDetails(ref: string): Readonly<Record<string, string>> {
     return logDetails(this.#entry(ref).record);
   }

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { StorageUsage } from '../../common/api/data/storage.ts';
 import type { NodeUsage } from '../../common/api/health/usage.ts';
 import type { TaskIdentity } from '../../common/docker/logs/log-selector.ts';
 import type { AllowLists } from '../../common/edge/allow-lists.ts';
@@ -393,6 +394,10 @@ export interface EngineApi {
   inspect(ref: string): Promise<Record<string, unknown>>;
   /** Bytes of its own layer and of its whole file system, counted anew. */
   sizes(ref: string): Promise<{ SizeRw: number; SizeRootFs: number }>;
+  /** Measures the state directory. `keptCopies` names the volumes that count as such. */
+  storage(keptCopies: readonly string[]): Promise<StorageUsage>;
+  /** Evicts idle caches and snapshots, and unneeded images of deploys. Resolves with the freed bytes. */
+  pruneCaches(): Promise<number>;
   /** `psOptions`: as `ps` takes them; '' is as `ps -ef`. Throws SWM_INVALID_ARGUMENT. */
   top(ref: string, psOptions?: string): Promise<ProcessTable>;
   /** One sample of GET /containers/{id}/stats. */

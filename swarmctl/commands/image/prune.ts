@@ -1,20 +1,14 @@
 import type { Command } from 'commander';
+import type { NodePruned } from '../../../common/api/data/storage.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { addPrune, reclaimed, titled } from '../../options/prune.ts';
 import type { Context } from '../../output/context.ts';
 import { describeRemoved, type Removed } from './image.ts';
 
-/** The space that one node reclaimed, or the reason it pruned nothing. */
-interface NodeResult {
-  readonly Name: string;
-  readonly SpaceReclaimed?: number;
-  readonly Error?: string;
-}
-
 interface Answer {
   readonly ImagesDeleted: readonly Removed[] | null;
   readonly SpaceReclaimed: number;
-  readonly Nodes?: readonly NodeResult[];
+  readonly Nodes?: readonly NodePruned[];
 }
 
 export function register(image: Command, context: Context): void {
@@ -35,6 +29,6 @@ export function register(image: Command, context: Context): void {
   });
 }
 
-function describeNode({ Error: reason, Name, SpaceReclaimed = 0 }: NodeResult): string {
+function describeNode({ Error: reason, Name, SpaceReclaimed = 0 }: NodePruned): string {
   return `${Name}: ${reason ? `nothing removed: ${reason}` : humanSize(SpaceReclaimed)}`;
 }

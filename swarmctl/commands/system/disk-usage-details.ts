@@ -1,8 +1,10 @@
+import type { NodeStorage, StorageKind, StorageUsage } from '../../../common/api/data/storage.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { type Context, print } from '../../output/context.ts';
 import { ago, shortId } from '../../output/human.ts';
 import { compile, render } from '../../output/list.ts';
 import { renderTable } from '../../output/table.ts';
+import { titleOf } from './disk-usage-storage.ts';
 
 interface ImageUsage {
   readonly Id: string;
@@ -34,7 +36,8 @@ interface CacheUsage {
 }
 
 /** GET /system/df */
-export interface DiskUsage {
+export interface DiskUsage extends Partial<StorageUsage> {
+  readonly Nodes?: readonly NodeStorage[];
   readonly LayersSize: number;
   readonly Images: readonly ImageUsage[] | null;
   readonly Containers: readonly ContainerUsage[] | null;
@@ -51,12 +54,15 @@ const SECTIONS = {
   Containers: ['Containers space usage', 'CONTAINER ID,IMAGE,SIZE,STATUS,NAMES'],
   Volumes: ['Local Volumes space usage', 'VOLUME NAME,LINKS,SIZE'],
   BuildCache: ['Build cache usage', 'CACHE ID,CACHE TYPE,SIZE'],
+  Copies: ['Volume copies and snapshots space usage', 'VOLUME NAME,TYPE,ON DISK'],
 } as const;
+
+const COPIES: readonly StorageKind[] = ['kept-copies', 'standby-copies', 'snapshots'];
 
 type Row = Readonly<Record<string, string>>;
 type Details = Readonly<Record<keyof typeof SECTIONS, readonly Row[]>>;
 
-/** `system df --verbose`. As in Docker, a template gets all four lists at once. */
+/** `system df --verbose`. As in Docker, a template gets all lists at once. */
 export function printDetails(context: Context, usage: DiskUsage, format: string | undefined): void {
   const details = detailsOf(usage);
   if (format === 'json') print(context, JSON.stringify(details));
@@ -70,7 +76,7 @@ export function printDetails(context: Context, usage: DiskUsage, format: string 
   }
 }
 
-function detailsOf({ Images, Containers, Volumes, BuildCache }: DiskUsage): Details {
+function detailsOf({ Images, Containers, Volumes, BuildCache, Storage = [] }: DiskUsage): Details {
   return {
     Images: (Images ?? []).map(imageRow),
     Containers: (Containers ?? []).map(({ Id, Image, SizeRw = 0, Status, Names }) => ({
@@ -90,6 +96,9 @@ function detailsOf({ Images, Containers, Volumes, BuildCache }: DiskUsage): Deta
       CacheType: Type,
       Size: humanSize(Size),
     })),
+    Copies: Storage.filter(({ Kind }) => COPIES.includes(Kind)).map(
+      ({ Kind, Name = '', Size }) => ({ Name, Type: titleOf(Kind), DiskSize: humanSize(Size) }),
+    ),
   };
 }
 

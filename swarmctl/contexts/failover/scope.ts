@@ -26,6 +26,10 @@ const RULES: readonly (readonly [Rule, string])[] = [
   [usesClusterApi, 'ps, logs, exec, port, stats, cp, images, image ls, volume ls, volume inspect'],
   [usesClusterApi, 'container ls, container logs, container exec, container port, container top'],
   [usesClusterApi, 'container stats, container cp, container inspect'],
+  [
+    (command) => usesClusterApi(command) || Boolean(command.getOptionValue('node')?.length),
+    'system df, system prune',
+  ],
   ['node', 'init, join, leave, swarm init, swarm join, swarm leave, swarm unlock, swarm recover'],
   ['node', 'cluster migrate'],
   ['node', 'backup recover, container, image, builder, system, context, info, events, version'],

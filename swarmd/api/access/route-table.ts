@@ -25,6 +25,7 @@ export const ROUTE_TABLE: Readonly<Record<string, RouteRule>> = {
   'GET /info': ['read', 'system.info', { redact: 'info' }],
   'GET /events': ['read', 'system.events', { redact: 'event' }],
   'GET /system/df': ['read', 'system.df', { redact: 'diskUsage' }],
+  'POST /caches/prune': ['admin', 'system.prune'],
   'GET /metrics': ['read', 'system.metrics', { redact: 'none' }],
   'GET /outcome': ['read', 'system.outcome', { redact: 'outcome' }],
   'GET /findings': ['read', 'system.findings', { redact: 'diagnosis' }],

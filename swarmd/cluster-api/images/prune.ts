@@ -1,5 +1,8 @@
+import type { FastifyRequest } from 'fastify';
+import type { NodePruned } from '../../../common/api/data/storage.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall, NodeResponses } from '../../node-rpc/cluster-call.ts';
+import { askSelected } from '../selected-nodes.ts';
 import { serviceImages } from './service-images.ts';
 
 /** A node's response to POST /images/prune. */
@@ -10,18 +13,17 @@ interface Pruned {
 
 /** The totals, and each node's reclaimed space or error. */
 interface PrunedInCluster extends Pruned {
-  readonly Nodes: readonly {
-    readonly Name: string;
-    readonly SpaceReclaimed?: number;
-    readonly Error?: string;
-  }[];
+  readonly Nodes: readonly NodePruned[];
 }
 
 /** Removes unused images on all nodes, but keeps service images: a task may be scheduled on any node. */
-export async function pruneImages(call: ClusterCall, path: string): Promise<PrunedInCluster> {
+export async function pruneImages(
+  call: ClusterCall,
+  request: FastifyRequest,
+): Promise<PrunedInCluster> {
   const Keep = call.manager.readLocal(serviceImages).flatMap(({ names }) => names);
-  const nodeRequest = { method: 'POST', path, body: { Keep: [...new Set(Keep)] }, isSlow: true };
-  return prunedInCluster(await call.askAll(nodeRequest));
+  const body = { Keep: [...new Set(Keep)] };
+  return prunedInCluster(await askSelected(call, request, { path: '/images/prune', body }));
 }
 
 function prunedInCluster({ answers, unreachable }: NodeResponses): PrunedInCluster {

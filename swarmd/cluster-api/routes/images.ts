@@ -45,7 +45,7 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
   });
 
   app.post('/images/prune', async (request) => {
-    return pruneImages(new ClusterCall(components, request), withQuery(request, '/images/prune'));
+    return pruneImages(new ClusterCall(components, request), request);
   });
 
   // A node that has the image can report its digest even if no registry can.

@@ -1,15 +1,16 @@
 import type { FastifyInstance } from 'fastify';
+import type { NodePruned, NodeStorage, StorageUsage } from '../../../common/api/data/storage.ts';
 import {
   type ClusterRouteComponents,
   contentOf,
   markUnreachable,
 } from '../../node-rpc/call-route.ts';
-import { ClusterCall, type NodeRequest, type NodeResponses } from '../../node-rpc/cluster-call.ts';
+import { ClusterCall } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
-import { withQuery } from '../../node-rpc/paths.ts';
 import { candidatesOf } from '../candidates.ts';
 import { type ContainerSummary, summaryInCluster } from '../merge/containers.ts';
 import { clusterInfo } from '../merge/info.ts';
+import { askSelected } from '../selected-nodes.ts';
 
 /** Routes that run on all nodes, and whose responses are merged by `joined`. */
 const JOINED = [
@@ -18,6 +19,7 @@ const JOINED = [
   ['POST', '/volumes/prune'],
   ['POST', '/networks/prune'],
   ['POST', '/build/prune'],
+  ['POST', '/caches/prune'],
 ] as const;
 
 export function systemRoutes(app: FastifyInstance, components: ClusterRouteComponents): void {
@@ -36,30 +38,35 @@ export function systemRoutes(app: FastifyInstance, components: ClusterRouteCompo
       url: path,
       async handler(request, reply) {
         const call = new ClusterCall(components, request);
-        const nodeRequest = { method, path: withQuery(request, path), isSlow: true };
         const ofSwarm = swarmNetworkNames(call);
-        const { answers, unreachable } = await (path === '/networks/prune'
-          ? askOwnFirst(call, nodeRequest)
-          : call.askAll(nodeRequest));
+        // Every manager would prune the swarm's networks, but only this one has the audit record.
+        const isOwnFirst = path === '/networks/prune';
+        const { answers, unreachable } = await askSelected(call, request, { path, isOwnFirst });
         markUnreachable(reply, unreachable);
-        return joined(
-          answers.map((answer) => named(contentOf<Usage>(answer), answer.node, ofSwarm)),
-        );
+        const results = answers
+          // A node before 0.5.0 lacks that route.
+          .filter(({ status }) => path !== '/caches/prune' || status !== 404)
+          .map((answer) => ({ node: answer.node, usage: contentOf<Usage>(answer) }));
+        return {
+          ...joined(results.map(({ node, usage }) => named(usage, node, ofSwarm))),
+          Nodes: [
+            ...results.map(({ node, usage }) => nodeResult(node, usage)),
+            ...unreachable.map(({ node, reason }) => ({ Name: node.name, Error: reason })),
+          ],
+        };
       },
     });
   }
 }
 
-/** Every manager would prune the swarm's networks, but only this one has the audit record. */
-async function askOwnFirst(call: ClusterCall, request: NodeRequest): Promise<NodeResponses> {
-  const own = await call.askAll(request, [call.own]);
-  const others = await call.askAll(
-    request,
-    call.nodes.filter((node) => node !== call.own),
-  );
+function nodeResult(
+  { name }: ClusterNode,
+  { Disk, SpaceReclaimed, Storage }: Usage,
+): NodePruned & NodeStorage {
   return {
-    answers: [...own.answers, ...others.answers],
-    unreachable: [...own.unreachable, ...others.unreachable],
+    Name: name,
+    ...(Disk && Storage && { Disk, Storage }),
+    ...(SpaceReclaimed !== undefined && { SpaceReclaimed }),
   };
 }
 
@@ -68,8 +75,9 @@ function swarmNetworkNames({ manager }: ClusterCall): ReadonlySet<string> {
   return new Set(networks.map(({ spec }) => spec?.annotations?.name ?? ''));
 }
 
-/** The fields of those responses that contain names. */
-interface Usage {
+/** The fields of those responses that contain names, or are reported by node. */
+interface Usage extends Partial<StorageUsage> {
+  readonly SpaceReclaimed?: number;
   readonly Containers?: readonly ContainerSummary[] | null;
   readonly Volumes?: readonly { readonly Name: string }[] | null;
   readonly NetworksDeleted?: readonly string[] | null;
@@ -82,12 +90,15 @@ function named(
   node: ClusterNode,
   ofSwarm: ReadonlySet<string>,
 ): Record<string, unknown> {
-  const { Containers, NetworksDeleted, Volumes, VolumesDeleted } = usage;
+  const { Containers, NetworksDeleted, Storage, Volumes, VolumesDeleted } = usage;
   const inCluster = (name: string) => `${node.name}/${name}`;
   return {
     ...usage,
     ...(Containers && { Containers: Containers.map((one) => summaryInCluster(one, node)) }),
     ...(Volumes && { Volumes: Volumes.map((one) => ({ ...one, Name: inCluster(one.Name) })) }),
+    ...(Storage && {
+      Storage: Storage.map((one) => (one.Name ? { ...one, Name: inCluster(one.Name) } : one)),
+    }),
     ...(NetworksDeleted && {
       NetworksDeleted: NetworksDeleted.map((name) => (ofSwarm.has(name) ? name : inCluster(name))),
     }),
@@ -96,12 +107,15 @@ function named(
 }
 
 /** Merges objects of the same shape: concatenates arrays and adds numbers. */
-export function joined(objects: readonly Readonly<Record<string, unknown>>[]) {
+export function joined(
+  objects: readonly Readonly<Record<string, unknown>>[],
+): Record<string, unknown> {
   const all: Record<string, unknown> = {};
   for (const [key, value] of objects.flatMap(Object.entries)) {
     const before = all[key];
     if (Array.isArray(value)) all[key] = [...(Array.isArray(before) ? before : []), ...value];
     else if (typeof value === 'number') all[key] = Number(before ?? 0) + value;
+    else if (value && typeof value === 'object') all[key] = joined([before ?? {}, value]);
     else all[key] = before ?? value;
   }
   return all;

@@ -399,7 +399,7 @@ async function readEngineObjects(client: RecordingClient): Promise<void> {
   const paths = [
     '/version',
     '/info',
-    '/system/df',
+    '/system/df?storage=1',
     '/containers/json?all=true&size=true',
     '/containers/{box}/json?size=true',
     '/containers/{box}/top',
@@ -423,7 +423,7 @@ async function removeObjects(node: RecordingClient): Promise<void> {
   await node.send('POST /containers/{box}/stop');
   await node.send('POST /containers/{box}/wait');
   await node.send('DELETE /images/{spare}');
-  for (const kind of ['containers', 'networks', 'volumes', 'images', 'build']) {
+  for (const kind of ['containers', 'networks', 'volumes', 'images', 'build', 'caches']) {
     await node.send(`POST /${kind}/prune`);
   }
 }

@@ -49,7 +49,9 @@ export const OTHER_ROUTES = {
   'store a copy of a service, under the same validation': ['/services/:id/run'],
   'keep only bounded strings, in memory': ['/stacks/:name/image-lease'],
   'store only a parsed subnet': ['/networks/:id/enlarge'],
-  remove: ['build', 'containers', 'images', 'networks', 'volumes'].map((kind) => `/${kind}/prune`),
+  remove: ['build', 'caches', 'containers', 'images', 'networks', 'volumes'].map(
+    (kind) => `/${kind}/prune`,
+  ),
   'store only their data, as the create route does': ['/secrets/:id/rotate', '/configs/:id/rotate'],
   'refuse unknown fields, and have their limits tested in test/unit/swarmd/user-api': [
     '/user-api',

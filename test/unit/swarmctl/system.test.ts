@@ -202,6 +202,27 @@ const cases: readonly Case[] = [
       'Local Volumes   1         0         0B        0B',
     ],
   },
+  { args: ['system', 'prune', '-a'], stdin: 'n\n', asked: [], stdout: /even loaded or built ones/ },
+  {
+    args: ['system', 'prune', '-f', '--filter', 'all=true'],
+    asked: [],
+    code: 1,
+    stderr: /invalid filter/,
+  },
+  // A node of 0.4.0 without a leader.
+  {
+    args: ['system', 'prune', '-f'],
+    routes: {
+      'POST /containers/prune': { json: { ContainersDeleted: ['x'], SpaceReclaimed: 1 } },
+      'POST /networks/prune': { status: 503, json: { message: 'no leader' } },
+      'POST /images/prune': { json: { SpaceReclaimed: 2 } },
+      'POST /build/prune': { json: { SpaceReclaimed: 4 } },
+      'POST /caches/prune': { status: 404, json: { message: 'page not found' } },
+    },
+    code: 1,
+    stdout: ['Deleted Containers:', 'x', '', 'Total reclaimed space: 7B'],
+    stderr: 'not everything was pruned: no leader\n',
+  },
 ];
 
 testCases('the node itself', cases);

@@ -18,6 +18,7 @@ import { fieldsOf, STACK } from './table.ts';
 
 const platform = 'architecture os variant';
 const descriptor = { $: 'mediaType digest size annotations artifactType urls', platform } as const;
+const storage = { Storage: 'Kind Name Size', Disk: 'Size Available' } as const;
 const mountPoint = 'Type Name Source Destination Driver Mode RW Propagation';
 const bindings = { '*': 'HostIp HostPort IfPresent' } as const;
 const addresses =
@@ -188,6 +189,8 @@ export const ENGINE_FIELDS = {
   }),
   diskUsage: {
     $: 'LayersSize',
+    ...storage,
+    Nodes: { $: 'Name', ...storage, Error: message },
     Images: images,
     Containers: containers,
     Volumes: volume,

@@ -1,5 +1,7 @@
 import { errorMessage, SwarmError } from '../../../../common/base/errors.ts';
 import { refusePolicyLabels } from '../../../../common/data/backups/policy-labels.ts';
+import { keptCopyOf } from '../../../../common/data/kept-copies.ts';
+import { isStale } from '../../../../common/data/volume-stamp.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import type { VolumeInfo } from '../../../../worker/index.ts';
 import type { RouteGroup } from '../../components.ts';
@@ -70,9 +72,12 @@ export const volumeRoutes: RouteGroup = (app, { node, clock }) => {
     const all = filters.boolean('all') ?? isOlderThan('1.42', request);
     // A service's volume has no container between two tasks, or while it is scaled to zero.
     const claimed = new Set(all ? await node.claimedVolumes().catch(claimsUnknown) : []);
+    // `system prune --volumes` sends no such filter, and its prompt does not mention kept copies.
+    const kept = new Set(filters.boolean('all') ? [] : keptCopyNames(volumes));
     const { deleted, reclaimed } = await volumes.prune({
       all,
-      selects: ({ labels, name }) => !claimed.has(name) && keepsLabels(filters, labels),
+      selects: ({ labels, name }) =>
+        !claimed.has(name) && !kept.has(name) && keepsLabels(filters, labels),
     });
     await node.flushVolumes();
     return { VolumesDeleted: deleted, SpaceReclaimed: reclaimed };
@@ -109,6 +114,17 @@ function claimsUnknown(error: unknown): never {
   throw new SwarmError('SWM_UNAVAILABLE', message, {
     hint: 'Try again later, or remove volumes by name with "swarmctl volume rm".',
   });
+}
+
+/** The stale copies, and the replaced ones that no service has put to use. */
+export function keptCopyNames(volumes: SwarmNodeApi['engine']['volumes']): string[] {
+  return volumes
+    .list()
+    .map(({ name }) => name)
+    .filter((name) => {
+      const stamp = volumes.stampOf(name);
+      return stamp && (isStale(stamp) || keptCopyOf(stamp));
+    });
 }
 
 export function volumeToApi(volume: VolumeInfo) {

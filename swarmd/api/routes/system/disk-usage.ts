@@ -1,4 +1,5 @@
 import type { FastifyRequest } from 'fastify';
+import type { CachesPruned } from '../../../../common/api/data/storage.ts';
 import { invalid } from '../../../../common/base/errors.ts';
 import type { BuildCache, EngineApi } from '../../../../worker/index.ts';
 import type { RouteGroup } from '../../components.ts';
@@ -6,13 +7,15 @@ import { containerSummary } from '../../convert/engine/container-summary.ts';
 import { imageSummary, legacyImageSize } from '../../convert/engine/image.ts';
 import { usageByType } from '../../convert/engine/usage-by-type.ts';
 import { isOlderThan } from '../../http/api-version.ts';
+import { Filters } from '../../http/filters.ts';
 import { Query } from '../../http/query.ts';
 import { rfc3339 } from '../../http/time.ts';
-import { volumeToApi } from '../data/volumes.ts';
+import { PRUNE_FILTERS } from '../../networks/prune.ts';
+import { keptCopyNames, volumeToApi } from '../data/volumes.ts';
 
 const TYPES = ['container', 'image', 'volume', 'build-cache'];
 
-/** GET /system/df. Counting takes its time, so only what was asked for is counted. */
+/** Counting is slow, so GET /system/df counts only what was asked for. */
 export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
   const { engine } = node;
 
@@ -36,11 +39,28 @@ export const diskUsageRoutes: RouteGroup = (app, { node, clock }) => {
         }
       : {};
     const lists = { ...images, ...containers, ...volumes, ...cache };
-    if (isOlderThan('1.52', request)) return lists;
+    const storage = query.flag('storage')
+      ? await engine.storage(keptCopyNames(engine.volumes))
+      : {};
+    if (isOlderThan('1.52', request)) return { ...lists, ...storage };
     const isVerbose = query.flag('verbose');
     // Only 1.52 has both forms.
     const hasLists = !isVerbose && isOlderThan('1.53', request);
-    return { ...(hasLists ? lists : {}), ...usageByType(lists, isVerbose) };
+    return { ...(hasLists ? lists : {}), ...usageByType(lists, isVerbose), ...storage };
+  });
+
+  app.post('/caches/prune', async (request): Promise<CachesPruned> => {
+    const filters = new Filters(request, PRUNE_FILTERS);
+    // Eviction cannot select by label or age, so any filter spares everything.
+    const isFiltered = PRUNE_FILTERS.some((key) => filters.has(key));
+    const SpaceReclaimed = isFiltered ? 0 : await engine.pruneCaches();
+    const sizes = await Promise.all(
+      keptCopyNames(engine.volumes).map((name) => engine.volumes.size(name)),
+    );
+    return {
+      SpaceReclaimed,
+      KeptCopiesSize: sizes.reduce((sum, size) => sum + Math.max(size, 0), 0),
+    };
   });
 };
 

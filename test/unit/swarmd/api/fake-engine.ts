@@ -237,6 +237,15 @@ export class FakeEngine implements EngineApi {
     return { ...usage, ...machine, containers };
   }
 
+  async storage() {
+    const Storage = [{ Kind: 'snapshots', Name: 'data', Size: 4096 }] as const;
+    return { Storage, Disk: { Size: 10_000, Available: 5_000 } };
+  }
+
+  async pruneCaches() {
+    return 4096;
+  }
+
   async sizes(ref: string) {
     this.calls.push(`sizes ${this.get(ref).name}`);
     return { SizeRw: 5, SizeRootFs: 8_000_005 };

@@ -47,6 +47,8 @@ test('df and prune use the same names as the lists', async (t) => {
   const { json } = await call(cluster, 'GET', '/system/df');
   assert.deepEqual(json.Containers[0].Names, ['/host2/two']);
   assert.equal(json.Volumes[0].Name, 'host2/generated');
+  const totals = await call(cluster, 'GET', '/v1.53/system/df');
+  assert.equal(totals.json.ContainerUsage.TotalCount, 1);
   const pruned = await call(cluster, 'POST', '/volumes/prune');
   assert.deepEqual(pruned.json.VolumesDeleted, ['host2/generated']);
 });
