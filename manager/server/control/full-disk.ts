@@ -76,7 +76,7 @@ function refusal({ cause }: ReserveUse): SwarmError {
     'SWM_RESOURCE_EXHAUSTED',
     `The leader's disk is full, so it accepts only removals: ${cause}`,
     {
-      hint: 'Free up disk space: "service rm", "stack rm", scaling down, "volume rm" and prunes still work. Writes resume by themselves.',
+      hint: 'Free up disk space: "service rm", "stack rm", scaling down, "volume rm" and "swarmctl --cluster system prune" still work. Writes resume by themselves.',
     },
   );
 }

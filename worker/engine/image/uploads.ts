@@ -122,7 +122,7 @@ function checkSpace(stack: string, { bytes, freeBytes, images }: Usage, added: n
   checkLimit(UPLOAD_LIMITS.stackBytes, `stack ${stack}`, bytes + added);
   if (added <= freeBytes) return;
   throw new SwarmError('SWM_FAILED_PRECONDITION', 'the manager lacks disk space for the image', {
-    hint: 'Deploy through another manager, or ask an admin to free disk space.',
+    hint: 'Deploy through another manager, or ask an admin to run "swarmctl --cluster system prune".',
   });
 }
 

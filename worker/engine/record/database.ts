@@ -3,6 +3,7 @@ import { Level } from 'level';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { errorMessage, isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { parseJson, stringifyJson } from '../../../common/formats/json/exact.ts';
+import { FREE_OWN_SPACE } from '../../../common/remedies/disk-space.ts';
 import {
   checksumOfRecord,
   decodeRecord,
@@ -207,7 +208,7 @@ export class EngineDatabase {
   #diskFullError(error: Error): SwarmError | undefined {
     if (!isDiskFull(error.cause ?? error)) return undefined;
     return new SwarmError('SWM_RESOURCE_EXHAUSTED', `No space left on device for ${this.#path}.`, {
-      hint: 'Free up disk space: "system df" shows usage; "rm" and "system prune" reclaim space.',
+      hint: FREE_OWN_SPACE,
       cause: error,
     });
   }

@@ -1,12 +1,16 @@
 // The file system of a node's state directory.
 
 import type { Finding } from '../../../../common/api/health/findings.ts';
+import { FREE_OWN_SPACE, freeSpaceAdvice } from '../../../../common/remedies/disk-space.ts';
 import type { Node } from '../../../../proto/gen/swarm/objects.ts';
 import { DiskFault, NodeState } from '../../../../proto/gen/swarm/types.ts';
 import { nodeRef } from '../describe.ts';
 
-export const FREE_SPACE_ADVICE =
-  '"swarmctl system df" on the node shows what uses the disk. Remove or scale down the service that fills it, or remove volumes and images.';
+/** Without `node`, for the node's own warning. */
+export function fullDiskAdvice(node?: string): string {
+  return `${node ? freeSpaceAdvice(node) : FREE_OWN_SPACE} Remove or scale down a service that fills the disk.`;
+}
+
 const REPAIR_ADVICE =
   'See "dmesg" on the node, then repair the disk and mount it read-write, or drain the node.';
 
@@ -14,7 +18,7 @@ type Text = Pick<Finding, 'summary' | 'advice'>;
 
 const SUBJECT = 'the file system of the state directory';
 const FAULTS: Partial<Record<DiskFault, Text>> = {
-  [DiskFault.FULL]: { summary: `${SUBJECT} is full`, advice: FREE_SPACE_ADVICE },
+  [DiskFault.FULL]: { summary: `${SUBJECT} is full` },
   [DiskFault.NO_INODES]: {
     summary: `${SUBJECT} has no free inodes`,
     advice:
@@ -25,16 +29,17 @@ const FAULTS: Partial<Record<DiskFault, Text>> = {
 const FAILING: Text = { summary: `${SUBJECT} fails or does not respond`, advice: REPAIR_ADVICE };
 
 /** Undefined for a disk without a problem. */
-export function diskProblem({
-  diskFault,
-  fullDiskPercent,
-}: Pick<Node, 'diskFault' | 'fullDiskPercent'>): Omit<Finding, 'object'> | undefined {
+export function diskProblem(
+  { diskFault, fullDiskPercent }: Pick<Node, 'diskFault' | 'fullDiskPercent'>,
+  node?: string,
+): Omit<Finding, 'object'> | undefined {
   if (diskFault) {
     const details = ['new tasks fail on this node, and so do the writes of running ones'];
     return {
       kind: 'disk-unwritable',
       severity: 'error',
       details,
+      advice: fullDiskAdvice(node),
       ...(FAULTS[diskFault] ?? FAILING),
     };
   }
@@ -44,7 +49,7 @@ export function diskProblem({
     severity: 'warning',
     summary: `${SUBJECT} is ${fullDiskPercent}% full`,
     details: ['that is its space or its inodes, whichever was higher when it passed the threshold'],
-    advice: FREE_SPACE_ADVICE,
+    advice: fullDiskAdvice(node),
   };
 }
 
@@ -52,7 +57,9 @@ export function diskProblem({
 export function diskFindings(node: Node): Finding[] {
   if (node.status?.state === NodeState.DOWN) return [];
   const { diskFault, fullDiskPercent } = node;
-  return [diskProblem({ diskFault }), diskProblem({ fullDiskPercent })].flatMap((problem) =>
-    problem ? [{ ...problem, object: nodeRef(node) }] : [],
-  );
+  const object = nodeRef(node);
+  return [
+    diskProblem({ diskFault }, object.name),
+    diskProblem({ fullDiskPercent }, object.name),
+  ].flatMap((problem) => (problem ? [{ ...problem, object }] : []));
 }

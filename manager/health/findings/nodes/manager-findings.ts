@@ -5,7 +5,7 @@ import { NodeState, Reachability } from '../../../../proto/gen/swarm/types.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import type { Context } from '../context.ts';
 import { listOf, nodeRef, SWARM, timestamp } from '../describe.ts';
-import { diskFindings, FREE_SPACE_ADVICE } from './disk-findings.ts';
+import { diskFindings, fullDiskAdvice } from './disk-findings.ts';
 
 const STALE = "all other findings come from this manager's copy of the store, which may be stale";
 
@@ -36,16 +36,17 @@ export function storageFinding({ tx, raft }: Pick<Context, 'tx' | 'raft'>): Find
   const leader = members.find((member) => member.leader);
   if (!leader || !(leader.self || tx.get('node', leader.nodeId)?.diskFault)) return undefined;
   const full = `the disk of the leader, ${nodeName(tx, leader.nodeId)}, is full`;
+  const advice = fullDiskAdvice(nodeName(tx, leader.nodeId));
   if (stage === 'refusing') {
     const summary = `${full}: only removals are accepted`;
     const refused = { ...base, kind: 'writes-refused', severity: 'warning' } as const;
-    return { ...refused, summary, details: [cause], advice: FREE_SPACE_ADVICE };
+    return { ...refused, summary, details: [cause], advice };
   }
   return {
     ...unwritable,
     summary: `${full}: only removals are accepted, and nothing is restarted or rescheduled`,
     details: [cause, STALE],
-    advice: FREE_SPACE_ADVICE,
+    advice,
   };
 }
 

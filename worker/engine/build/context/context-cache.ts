@@ -109,7 +109,7 @@ export class ContextCache {
       if (free < 0) {
         throw failedPrecondition(
           'the node lacks disk space for the build context',
-          'List unneeded files in .dockerignore, or free disk space with "swarmctl builder prune".',
+          'List unneeded files in .dockerignore, or free disk space with "swarmctl system prune".',
         );
       }
       await this.#blobs.write(member);

@@ -8,6 +8,6 @@ export function isDiskFull(error: unknown): boolean {
 /** Replaces containerd's message, which names an internal file and gives no remedy. */
 export function explainDiskFull(image: string, error: unknown): unknown {
   if (!isDiskFull(error)) return error;
-  const message = `no disk space left on this node for ${image}: free up space, for example with "image prune -a"`;
+  const message = `no disk space left on this node for ${image}: free up space, for example with "swarmctl system prune" there`;
   return new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { cause: error });
 }
