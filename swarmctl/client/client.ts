@@ -109,6 +109,15 @@ export class ApiClient {
     return new ApiClient(this.#host, { ...options, clusterHost });
   }
 
+  /** Whether requests about containers, images and volumes reach all nodes. */
+  async isCluster(): Promise<boolean> {
+    return (
+      Boolean(this.#options.clusterHost) ||
+      this.#host.endsWith('/cluster.sock') ||
+      this.#isUserApi()
+    );
+  }
+
   get<T>(
     path: string,
     query: Query = {},

@@ -52,7 +52,8 @@ export function register(system: Command, context: Context): void {
 async function prune(context: Context, flags: Flags): Promise<void> {
   checkFilters(flags);
   const steps = stepsOf(flags);
-  if (!(await confirmPrune(context, flags, warning(context, flags, steps)))) return;
+  const text = warning(flags, steps, await context.api.isCluster());
+  if (!(await confirmPrune(context, flags, text))) return;
   const api = flags.node.length > 0 ? await context.api.ofCluster() : context.api;
   const filters = [...flags.filter, ...flags.node.map((node) => `node=${node}`)];
   const results: Pruned[] = [];
@@ -106,12 +107,8 @@ function stepsOf({ all, filter, volumes }: Flags): Step[] {
   ];
 }
 
-function warning(
-  { targetFlags }: Context,
-  { filter, node }: Flags,
-  steps: readonly Step[],
-): string {
-  const nodes = node.join(', ') || (targetFlags?.cluster ? 'all nodes' : '');
+function warning({ filter, node }: Flags, steps: readonly Step[], isCluster: boolean): string {
+  const nodes = node.join(', ') || (isCluster ? 'all nodes' : '');
   const list = (items: readonly string[]): string[] =>
     items.filter(Boolean).map((item) => `  - ${item}`);
   return [

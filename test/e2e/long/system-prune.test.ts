@@ -66,18 +66,6 @@ test('df explains a busy node, and names its copies', { skip }, async (t) => {
   );
 });
 
-test('prune frees a full disk, on the named node only', { skip }, async (t) => {
-  await swarmctl(`create --name spared ${BUSYBOX}`);
-  await onWorker(
-    `swarmctl pull ${image('nginx')}; swarmctl run ${BUSYBOX} sh -c 'cat /dev/zero >/hog' || true`,
-  );
-  const output = await swarmctl(`system prune -af --node ${WORKER}`);
-  t.diagnostic(output);
-  assert.match(output, /^worker-1: \d{3}(\.\d)?MB$/m);
-  assert.match(output, /Kept copies .* "swarmctl volume kept"\.\s*$/);
-  await swarmctl('rm spared');
-});
-
 test('no prune removes what a service needs, or a copy of its data', { skip }, async () => {
   await swarmctl('service scale db=0');
   await converges(async () => assert.deepEqual(lines(await onWorker('swarmctl ps -q')), []));
@@ -97,6 +85,18 @@ test('no prune removes what a service needs, or a copy of its data', { skip }, a
   assert.match(await swarmctl('network ls'), / app /);
   assert.match(await swarmctl('service logs db'), /started/);
   assert.match(await onWorker('swarmctl images --digests'), /busybox/);
+});
+
+test('prune frees a full disk, on the named node only', { skip }, async (t) => {
+  await swarmctl(`create --name spared ${BUSYBOX}`);
+  await onWorker(
+    `swarmctl pull ${image('nginx')}; swarmctl run ${BUSYBOX} sh -c 'cat /dev/zero >/hog' || true`,
+  );
+  const output = await swarmctl(`system prune -af --node ${WORKER}`);
+  t.diagnostic(output);
+  assert.match(output, /^worker-1: \d{3}(\.\d)?MB$/m);
+  assert.match(output, /Kept copies .* "swarmctl volume kept"\.\s*$/);
+  await swarmctl('rm spared');
 });
 
 test('an unreachable node is named and fails the command', { skip }, async (t) => {

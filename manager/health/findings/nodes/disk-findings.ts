@@ -8,13 +8,13 @@ import { nodeRef } from '../describe.ts';
 
 /** Without `node`, for the node's own warning. */
 export function fullDiskAdvice(node?: string): string {
-  return `${node ? freeSpaceAdvice(node) : FREE_OWN_SPACE} Remove or scale down a service that fills the disk.`;
+  return `${node ? freeSpaceAdvice(node) : FREE_OWN_SPACE} Remove or scale down a service that fills the disk; "swarmctl container prune" on the node removes its finished tasks.`;
 }
 
 const REPAIR_ADVICE =
   'See "dmesg" on the node, then repair the disk and mount it read-write, or drain the node.';
 
-type Text = Pick<Finding, 'summary' | 'advice'>;
+type Text = Pick<Finding, 'summary'> & Partial<Pick<Finding, 'advice'>>;
 
 const SUBJECT = 'the file system of the state directory';
 const FAULTS: Partial<Record<DiskFault, Text>> = {
