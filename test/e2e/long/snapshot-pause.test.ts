@@ -203,6 +203,13 @@ describe('a snapshot', { skip }, () => {
     assert.ok(!lab.events.some(({ action }) => action.includes('unhealthy')));
   });
 
+  test("tells both hooks the snapshot's purpose", async () => {
+    const echo = 'echo -n $SWARM_SNAPSHOT_PURPOSE >>/data/log';
+    for (const purpose of ['standby', 'backup'] as const)
+      await snapshot({ hooks: hooksOf(echo, echo), purpose });
+    assert.equal(hookLog(), '(standby)standby(backup)backup');
+  });
+
   test('reports the failure of a hook, and runs "after" all the same', async () => {
     const noisy = hooksOf('seq 9999; echo the cause; exit 3');
     await assert.rejects(

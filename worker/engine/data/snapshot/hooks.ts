@@ -8,6 +8,7 @@ import { volumesOf } from '../../record/record.ts';
 import type { ContainerEntry } from '../../state/container.ts';
 import type { ContainerTable } from '../../state/table.ts';
 import type { HookCall, Journal } from './journal.ts';
+import type { SnapshotPurpose } from './store.ts';
 
 const SERVICE_LABEL = 'com.docker.swarm.service.name';
 /** An error quotes the end of the output, where the cause usually is. */
@@ -20,11 +21,16 @@ export interface HookComponents {
   readonly journal: Journal;
 }
 
+export interface HookOptions {
+  readonly purpose: SnapshotPurpose;
+  readonly signal: AbortSignal;
+}
+
 /** Runs `action` between the hooks. Each `after` runs if its `before` began, whatever fails. */
 export async function withHooks(
   parts: HookComponents,
   request: SnapshotRequest,
-  signal: AbortSignal,
+  { purpose, signal }: HookOptions,
   action: () => Promise<void>,
 ): Promise<void> {
   const afters: (() => Promise<void>)[] = [];
@@ -43,7 +49,7 @@ export async function withHooks(
       const key = JSON.stringify([containerId, hook.before, hook.after, timeoutMs]);
       if (begun.has(key)) continue;
       begun.add(key);
-      const after = { containerId, service, timeoutMs, command: hook.after };
+      const after = { containerId, service, timeoutMs, purpose, command: hook.after };
       const remove = await parts.journal.add({ after });
       afters.unshift(() => runAfter(parts, after).finally(remove));
       await runHook(parts, 'before', { ...after, command: hook.before }, signal);
@@ -79,7 +85,7 @@ function taskOf(
 async function runHook(
   { execs, table }: HookComponents,
   name: 'before' | 'after',
-  { command, containerId, service, timeoutMs }: HookCall,
+  { command, containerId, purpose = '', service, timeoutMs }: HookCall,
   signal: AbortSignal,
 ): Promise<void> {
   if (command.length === 0) return;
@@ -90,7 +96,8 @@ async function runHook(
     return new SwarmError('SWM_FAILED_PRECONDITION', message, { hint });
   };
   const tryIt = 'Check that the command works in the task.';
-  const options = { timeoutMs, maxBytes: OUTPUT_BYTES, isHook: true, signal };
+  const config = { Env: [`SWARM_SNAPSHOT_PURPOSE=${purpose}`] };
+  const options = { config, timeoutMs, maxBytes: OUTPUT_BYTES, isHook: true, signal };
   const { exitCode, output, timedOut } = await execs
     .probe(table.get(containerId), command, options)
     .catch((error: unknown) => {

@@ -16,6 +16,8 @@ export interface HookCall {
   readonly service: string;
   readonly command: readonly string[];
   readonly timeoutMs: number;
+  /** A `SnapshotPurpose`; absent in a record of 0.4.0. */
+  readonly purpose?: string | undefined;
 }
 
 export interface UndoRecord {
@@ -28,7 +30,13 @@ const UNDO_FORMAT = new StoredFormat<UndoRecord>({
   shape: object<UndoRecord>({
     cgroups: optional(listOf(string)),
     after: optional(
-      object({ containerId: string, service: string, command: listOf(string), timeoutMs: number }),
+      object<HookCall>({
+        containerId: string,
+        service: string,
+        command: listOf(string),
+        timeoutMs: number,
+        purpose: optional(string),
+      }),
     ),
   }),
 });

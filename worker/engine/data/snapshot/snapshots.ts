@@ -15,7 +15,7 @@ import { thawCgroup } from '../../../runtime/system/cgroup.ts';
 import { checkActive } from '../../volume/stamp-rules.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import { lacksSpace } from './disk-space.ts';
-import { runAfter } from './hooks.ts';
+import { type HookOptions, runAfter } from './hooks.ts';
 import { Journal } from './journal.ts';
 import {
   type SnapshotJob,
@@ -109,7 +109,7 @@ export class VolumeSnapshots implements Startable {
       try {
         for (const name of names) await this.#requirePresent(name);
         for (const key of keys) await store.create(key);
-        result = await this.#take(request, dirOf, { onProgress, signal });
+        result = await this.#take(request, dirOf, { onProgress, purpose, signal });
         stop();
         return await action(result, dirOf, signal);
       } catch (error) {
@@ -157,7 +157,7 @@ export class VolumeSnapshots implements Startable {
   async #take(
     request: SnapshotRequest,
     dirOf: (volume: string) => string,
-    options: JobOptions,
+    options: JobOptions & HookOptions,
   ): Promise<SnapshotResult> {
     const sources = request.volumes.map((source) => this.#inspect(source));
     const names = sources.map(({ name }) => name);

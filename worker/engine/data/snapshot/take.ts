@@ -13,7 +13,7 @@ import { interrupted } from '../transfer/frames.ts';
 import { runOperation } from '../transfer/transfer-process.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 import type { CopyOptions, PassEvent, PassRequest } from './copy-operation.ts';
-import { type HookComponents, withHooks } from './hooks.ts';
+import { type HookComponents, type HookOptions, withHooks } from './hooks.ts';
 import { type PauseComponents, whilePaused, writersOf } from './pause.ts';
 import { Watchdog } from './watchdog.ts';
 import type { PauseEnd } from './watchdog-main.ts';
@@ -24,7 +24,7 @@ const SHORT_PASS_MS = 500;
 
 export type TakeComponents = HookComponents & PauseComponents;
 
-export interface TakeOptions extends CopyOptions, JobOptions {
+export interface TakeOptions extends CopyOptions, HookOptions, JobOptions {
   /** Keeps the hooks of two snapshots of a volume from interleaving. */
   readonly exclusively: (action: () => Promise<void>) => Promise<void>;
 }
@@ -63,7 +63,7 @@ export async function takeSnapshot(
     await watchdog.ready();
     await converge(livePass);
     const convergedAt = clock.monotonic();
-    await exclusively(() => withHooks(parts, request, signal, () => pause(convergedAt)));
+    await exclusively(() => withHooks(parts, request, options, () => pause(convergedAt)));
   };
   // After a failure too: the copy is no snapshot then, but the next attempt starts from it.
   await allOf([() => passes().finally(() => watchdog.stop()), () => copier.finish()]);
