@@ -42,6 +42,7 @@ export type {
   RunRef,
 } from './data/backups/executor.ts';
 export { chooseTarget } from './data/backups/operations.ts';
+export { withOtherTargets } from './data/backups/other-targets.ts';
 export { planRemoval, validateRemoval } from './data/backups/removal-plan.ts';
 export { seriesOfGroup } from './data/backups/schedules/series.ts';
 export { backupVolumesOf } from './data/backups/stack-volumes.ts';

@@ -10,6 +10,11 @@ export const BACKUP_RUN_LIMITS = {
     unit: 'characters',
   },
   request: { subject: 'time for a request to test or list a target', max: 150, unit: 'seconds' },
+  search: {
+    subject: 'time to search the other targets for a missing backup',
+    max: 15,
+    unit: 'seconds',
+  },
   unfinished: {
     subject: 'runs that are queued, in progress or await cleanup',
     max: 500,
@@ -29,6 +34,11 @@ export const BACKUP_RUN_LIMITS = {
   },
   excluded: { subject: 'volumes that the restore of a stack excludes', max: 1_000 },
   retries: { subject: 'retries of a scheduled backup, after 1, 4 and 16 minutes', max: 3 },
+  outage: {
+    subject: 'time for which an unavailable node delays a scheduled backup without an alert',
+    max: 300,
+    unit: 'seconds',
+  },
   removed: {
     subject: 'backups that one request removes',
     max: 100,

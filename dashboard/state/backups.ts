@@ -54,7 +54,10 @@ function seriesOf(volume: string, backup: VolumeBackupObject, now: number): Seri
   const zone = backup.Timezone || 'UTC';
   const settled: Status = lastAt
     ? { tone: 'ok', label: 'backed up' }
-    : { tone: 'warn', label: 'no backup yet' };
+    : {
+        tone: 'warn',
+        label: backup.FormerTarget ? `only on ${backup.FormerTarget}` : 'no backup yet',
+      };
   return {
     volume,
     target,

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { type Clock, sleep } from '../../common/async/clock.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { type Pacing, TimeSlices } from '../../common/async/time-slices.ts';
-import { failedPrecondition } from '../../common/base/errors.ts';
+import { SwarmError } from '../../common/base/errors.ts';
 import { truncatedList } from '../../common/base/text.ts';
 import type { JobOptions, JobProgress } from '../../common/data/backups/snapshot.ts';
 import { decodeRegistryAuth } from '../../common/docker/images/registry-auth.ts';
@@ -95,9 +95,11 @@ export async function backUpCluster(
     // The state is worth having, but a failed run raises an alert and expires no complete backup.
     const missing = survey.missing.filter(isIndispensable);
     if (missing.length === 0) return { backupId: id, warnings };
-    throw failedPrecondition(
+    // A silent node may be restarting. SWM_UNAVAILABLE would store the state again every second.
+    throw new SwarmError(
+      survey.unreachable.length > 0 ? 'SWM_TIMEOUT' : 'SWM_FAILED_PRECONDITION',
       `the state was stored as ${id.slice(0, 8)}, but ${describeMissing({ ...survey, missing })}`,
-      'Start a node that has the image, or deploy its service again.',
+      { hint: 'Start a node that has the image, or deploy its service again.' },
     );
   } finally {
     ended.abort();

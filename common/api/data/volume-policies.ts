@@ -38,6 +38,8 @@ export interface VolumeBackupObject {
   /** As `daily=7,weekly=4`; empty to keep all. */
   readonly Keep: string;
   readonly LastSuccessAt?: string | undefined;
+  /** Until `Target` has a backup: the target with the last one. */
+  readonly FormerTarget?: string | undefined;
   readonly Error?: string | undefined;
 }
 

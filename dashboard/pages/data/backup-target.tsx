@@ -55,7 +55,10 @@ export function BackupTargetPage({ section, id: target, tab: volume }: Route) {
             { title: 'Stack', isWideOnly: true, cell: ({ Stack }) => <StackLink name={Stack} /> },
           ]}
           empty={
-            <Empty title="No backups yet" command={`swarmctl backup run ${volume || 'VOLUME'}`}>
+            <Empty
+              title={`No backups yet on ${target}`}
+              command={`swarmctl backup run ${volume || 'VOLUME'}`}
+            >
               To make one now:
             </Empty>
           }

@@ -192,6 +192,9 @@ function backupOf({ Backup }: VolumeProtectionObject) {
       {LastSuccessAt ? <Time at={LastSuccessAt} /> : 'none yet'}{' '}
       {Backup.Error && <Badge tone="bad" label="failing" />}
       <div class="muted">{`to ${Target}, ${Schedule ? `${Schedule} (${Timezone})` : 'on request'}`}</div>
+      {Backup.FormerTarget && (
+        <div class="muted">{`earlier backups are on ${Backup.FormerTarget}`}</div>
+      )}
       {Backup.Error && <div class="wrap">{Backup.Error}</div>}
     </>
   );

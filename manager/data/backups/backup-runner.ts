@@ -1,4 +1,4 @@
-import { SwarmError } from '../../../common/base/errors.ts';
+import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { newId } from '../../../common/base/ids.ts';
 import { safeCount } from '../../../common/base/safe-count.ts';
@@ -14,13 +14,14 @@ import {
   BackupRun_Type as Type,
 } from '../../../proto/gen/swarm/backups.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
+import { isDown } from '../../model/nodes/nodes.ts';
 import type { WriteTx } from '../../store/types.ts';
 import { requirePort } from '../node-calls.ts';
 import { currentSnapshot } from './backup-plan.ts';
 import { damageError, damageIn, recordDamage } from './damage.ts';
 import type { Expiry } from './executor.ts';
 import { mayPrune, mayStart } from './queue.ts';
-import { endRun, isBackup, namesOf } from './records.ts';
+import { endRun, interruptRun, isBackup, namesOf } from './records.ts';
 import { removeNamed } from './removal.ts';
 import {
   dueExpiries,
@@ -30,12 +31,15 @@ import {
   recordKept,
   withExpired,
 } from './retention.ts';
-import type { RunSession } from './run-session.ts';
+import { isUnavailable, type RunSession } from './run-session.ts';
 import { digestToStore, queueStateBackups, recordState } from './schedules/changed-state.ts';
 import { seriesOfGroup, updateStatus } from './schedules/series.ts';
 
 /** Takes a backup, a verification or a removal from its stored phase to its end, unless it has to stay queued. */
-export async function runBackup(session: RunSession): Promise<void> {
+export async function runBackup(
+  session: RunSession,
+  { isLeaderNew }: { readonly isLeaderNew: boolean },
+): Promise<void> {
   if (!(await session.write(begin))) return;
   try {
     const { type, phase, readsData } = session.record;
@@ -47,7 +51,7 @@ export async function runBackup(session: RunSession): Promise<void> {
     }
     if (type === Type.REMOVAL) return await removeNamed(session);
     if (phase === Phase.PRUNING) return await prune(session, await session.write(pruneOrEnd));
-    const { result, stored, error } = await (type === Type.BACKUP
+    const { result, stored, error, isInterrupted } = await (type === Type.BACKUP
       ? backUpVolumes(session)
       : backUpCluster(session));
     const expiry = await session.write((tx, run, now) => {
@@ -58,7 +62,8 @@ export async function runBackup(session: RunSession): Promise<void> {
       const done = { ...run, bytes: run.totalBytes, stateRunIds, ...result };
       const failure = error || damageError(tx, run.target);
       if (failure) {
-        endRun(tx, done, { phase: Phase.FAILED, error: failure }, now);
+        if (error && (isInterrupted || isLeaderNew)) interruptRun(tx, done, error, now);
+        else endRun(tx, done, { phase: Phase.FAILED, error: failure }, now);
         return undefined;
       }
       recordSuccess(tx, run, now);
@@ -68,9 +73,17 @@ export async function runBackup(session: RunSession): Promise<void> {
   } catch (cause) {
     const error = session.describe(cause);
     await session.write((tx, run, now) =>
-      endRun(tx, { ...run, ...damageIn(tx, cause) }, { phase: Phase.FAILED, error }, now),
+      isInterruption(cause) ||
+      (isLeaderNew && run.isScheduled && !isSwarmError(cause, 'SWM_DAMAGED'))
+        ? interruptRun(tx, run, error, now)
+        : endRun(tx, { ...run, ...damageIn(tx, cause) }, { phase: Phase.FAILED, error }, now),
     );
   }
+}
+
+/** A node that loses its power or its network causes a timeout. */
+function isInterruption(error: unknown): boolean {
+  return isUnavailable(error) || isSwarmError(error, 'SWM_TIMEOUT');
 }
 
 function begin(tx: WriteTx, run: BackupRun, now: number): boolean {
@@ -89,6 +102,8 @@ interface Outcome {
   readonly stored: readonly StoredBackup[];
   /** Of the nodes whose copies were not stored. */
   readonly error?: string;
+  /** All of those nodes were only unavailable. */
+  readonly isInterrupted?: boolean;
 }
 
 /** The copies of a per-node volume are stored one node after another, even if some nodes fail. */
@@ -96,6 +111,7 @@ async function backUpVolumes(session: RunSession): Promise<Outcome> {
   const volumes: RunVolume[] = [];
   const stored: StoredBackup[] = [];
   const errors: string[] = [];
+  let isInterrupted = true;
   for (const [nodeId, copies] of groupBy(session.record.volumes, (one) => one.nodeId ?? '')) {
     try {
       const backups = await backUpOnNode(session, copies);
@@ -105,13 +121,16 @@ async function backUpVolumes(session: RunSession): Promise<Outcome> {
       if (!nodeId || session.signal.aborted) throw error;
       const node = session.components.store.view((tx) => nodeName(tx, nodeId));
       errors.push(`on ${node}: ${session.describe(error)}`);
+      isInterrupted &&=
+        isInterruption(error) ||
+        session.components.store.view((tx) => isDown(tx.get('node', nodeId)));
       volumes.push(...copies);
     }
   }
   const bytes = safeCount(stored.reduce((sum, backup) => sum + backup.bytes, 0));
   const [first = '', second] = errors;
   const error = second ? `on ${errors.length} nodes, such as ${first}` : first;
-  return { result: { volumes, bytes, totalBytes: bytes }, stored, error };
+  return { result: { volumes, bytes, totalBytes: bytes }, stored, error, isInterrupted };
 }
 
 function backUpOnNode(session: RunSession, volumes: readonly RunVolume[]): Promise<StoredBackup[]> {

@@ -23,6 +23,7 @@ import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { requirePort } from '../node-calls.ts';
 import { planBackup } from './backup-plan.ts';
 import type { RepositoryKind } from './executor.ts';
+import { withOtherTargets } from './other-targets.ts';
 import { endRun, jobKey, pendingRuns } from './records.ts';
 import { planRemoval, requireConfirmed, validateRemoval } from './removal-plan.ts';
 import { type BackupContext, callTarget, requireTarget } from './targets/calls.ts';
@@ -111,7 +112,7 @@ export async function startRun(
   context: BackupContext,
   plan: (tx: ReadTx) => BackupRun,
 ): Promise<BackupRunRef> {
-  const runId = await writeOnce(context, (tx) => {
+  const written = writeOnce(context, (tx) => {
     const run = { ...plan(tx), id: newId(context.random) };
     requirePort(context.backupExecutor);
     const queued = pendingRuns(tx).find(
@@ -122,7 +123,7 @@ export async function startRun(
     createRun(tx, context, run);
     return run.id;
   });
-  return { runId };
+  return { runId: await withOtherTargets(context, restrictedCaller(context.origin), written) };
 }
 
 export function createRun(tx: WriteTx, context: BackupContext, run: BackupRun): void {

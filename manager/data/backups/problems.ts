@@ -2,6 +2,7 @@
 
 import type { AlertKind } from '../../../common/api/health/alerts.ts';
 import type { Finding, FindingKind } from '../../../common/api/health/findings.ts';
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import {
   type BackupRun,
   type BackupTarget,
@@ -32,7 +33,7 @@ export interface BackupProblem extends Omit<Finding, 'object' | 'kind'> {
 }
 
 /** Outlasts a reboot or a short move. */
-const MISSED_AFTER_MS = 5 * 60_000;
+const MISSED_AFTER_MS = BACKUP_RUN_LIMITS.outage.max * 1_000;
 /** Many backups are due at the same time of night. */
 const QUEUED_TOO_LONG_MS = 3 * 3_600_000;
 /** No schedule repeats a user's run, so nothing else would end its problem. */
@@ -52,14 +53,14 @@ export function volumeBackupProblems(tx: ReadTx, volume: string): BackupProblem[
   );
   if (!series) return ofRuns;
   const group = membersOf(tx, volume);
-  // The restore explains why nothing is backed up.
-  if (group.some((name) => restoreOf(tx, name))) return ofRuns;
   const subject = `volume ${group.join(', ')}`;
   const members = seriesOfGroup(tx, series.policy.target, group);
   const first = members.find(({ policy }) => policy.schedule === series.policy.schedule);
-  return first?.volume === volume
-    ? [...ofRuns, ...seriesProblems(tx, series, subject, runs)]
-    : ofRuns;
+  if (first?.volume !== volume) return ofRuns;
+  // A restore explains why a backup is late, but ends no failure.
+  const isRestoring = group.some((name) => restoreOf(tx, name));
+  const ofSeries = seriesProblems(tx, series, subject, runs);
+  return [...ofRuns, ...ofSeries.filter(({ kind }) => !isRestoring || kind !== 'backup-missed')];
 }
 
 /** Of its verification, and of the cluster's state. */
@@ -86,7 +87,7 @@ function seriesProblems(
   runs: readonly BackupRun[],
 ): BackupProblem[] {
   const { target, keep } = series.policy;
-  const { error, failedAt, retryAt, pruneError, lastSuccessAt } = series.status;
+  const { error, failedAt, retryAt, pruneError } = series.status;
   if (!targetNamed(tx, target)) {
     const advice = 'Add it with "swarmctl backup target add", or change the policy.';
     return [
@@ -99,11 +100,7 @@ function seriesProblems(
     ];
   }
   const what = `the backup of ${subject} to ${target}`;
-  const details = [
-    lastSuccessAt
-      ? `the last good backup is from ${lastSuccessAt.toISOString()}`
-      : 'no backup has succeeded yet',
-  ];
+  const details = [lastGoodBackup(series)];
   const found = missed(series, what, runs);
   if (error) {
     const advice = retryAt
@@ -128,14 +125,23 @@ function seriesProblems(
   return found.map((one) => ({ ...one, details }));
 }
 
+function lastGoodBackup({ status: { lastSuccessAt, former } }: Series): string {
+  if (lastSuccessAt) return `the last good backup is from ${lastSuccessAt.toISOString()}`;
+  return former?.lastSuccessAt
+    ? `the last good backup is from ${former.lastSuccessAt.toISOString()}, on the former target ${former.target}`
+    : 'no backup has succeeded yet';
+}
+
 function missed(series: Series, what: string, runs: readonly BackupRun[]): BackupProblem[] {
-  const { obstacle } = series.status;
+  const { obstacle, error, failedAt } = series.status;
   const queued = runs.find(
     (run) =>
       run.isScheduled && run.phase === Phase.QUEUED && isForTarget(series.policy, run.target),
   );
   if (!queued && !obstacle) return [];
-  const dueAt = queued?.meta?.createdAt?.getTime() ?? nextInstant(series);
+  // An interrupted backup has no error, and is still due.
+  const interruptedAt = error ? undefined : failedAt;
+  const dueAt = (queued?.meta?.createdAt ?? interruptedAt)?.getTime() ?? nextInstant(series);
   if (dueAt === Infinity) return [];
   const cause = queued ? QUEUE_FULL : obstacle;
   const from = dueAt + (cause === QUEUE_FULL ? QUEUED_TOO_LONG_MS : MISSED_AFTER_MS);

@@ -11,7 +11,7 @@ import { isUnfinished } from '../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { type Copy, releaseHold } from '../holds/holds.ts';
 import { mayPeerBeInstalled, peersOf } from './batch.ts';
-import { seriesOfGroup, updateStatus } from './schedules/series.ts';
+import { type Series, seriesOfGroup, updateStatus } from './schedules/series.ts';
 import { targetNamed } from './targets/calls.ts';
 
 const FIRST_RETRY_MS = 60_000;
@@ -72,6 +72,18 @@ export function endRun(
   if (peer) endRun(tx, peer, { phase: Phase.CANCELLED, error: '' }, now);
 }
 
+/** Ends a run that lost a node or the leader. A scheduled one is retried, and fails only if that persists. */
+export function interruptRun(tx: WriteTx, run: BackupRun, error: string, now: number): void {
+  const series = run.isScheduled ? seriesOfGroup(tx, run.target, namesOf(run)) : [];
+  const isBrief = ({ status: { failedAt = new Date(now), failures } }: Series) =>
+    now - failedAt.getTime() < BACKUP_RUN_LIMITS.outage.max * 1_000 &&
+    failures < BACKUP_RUN_LIMITS.retries.max;
+  if (series.length > 0 && series.every(isBrief)) {
+    endRun(tx, run, { phase: Phase.CANCELLED, error: `interrupted, to be retried: ${error}` }, now);
+    recordFailure(tx, { ...run, error: '' }, now);
+  } else endRun(tx, run, { phase: Phase.FAILED, error }, now);
+}
+
 function isPending(run: BackupRun): boolean {
   return isUnfinished(run) || run.stagedOn.length > 0;
 }
@@ -84,7 +96,7 @@ function recordFailure(tx: WriteTx, run: BackupRun, now: number): void {
         ? new Date(now + FIRST_RETRY_MS * 4 ** failures)
         : undefined;
     updateStatus(tx, series, {
-      error: run.error,
+      error: run.error || series.status.error,
       failedAt,
       ...(run.isScheduled && { failures: failures + 1, retryAt }),
     });

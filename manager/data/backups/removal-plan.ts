@@ -1,7 +1,7 @@
 // Turns a user's request to remove backups into a run.
 
 import type { Caller } from '../../../common/api/access/roles.ts';
-import { conflict, invalid, SwarmError } from '../../../common/base/errors.ts';
+import { conflict, invalid } from '../../../common/base/errors.ts';
 import { groupBy } from '../../../common/base/group-by.ts';
 import { completeGroupOf } from '../../../common/data/backups/groups.ts';
 import type { StoredBackup } from '../../../common/data/backups/stored-backup.ts';
@@ -17,6 +17,7 @@ import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import { cancelCommand, isUnfinishedRestore } from '../../model/volumes/restores.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { authorizeRemoval, maySeeBackup } from './access.ts';
+import { NoBackupError } from './other-targets.ts';
 import { commonStack, unfinishedRuns } from './records.ts';
 import { isForTarget } from './targets/spec.ts';
 
@@ -101,7 +102,9 @@ function sharedBackup({ named }: BackupRun, { volumes }: BackupRun): string | un
 function resolve(backups: readonly StoredBackup[], target: string, prefix: string): StoredBackup {
   const [backup, other] = backups.filter(({ id }) => id.startsWith(prefix));
   if (!backup)
-    throw new SwarmError('SWM_NOT_FOUND', `target ${target} has no backup ${prefix}`, {
+    throw new NoBackupError('SWM_NOT_FOUND', `target ${target} has no backup ${prefix}`, {
+      targets: [target],
+      idPrefix: prefix,
       hint: LIST_HINT,
     });
   if (other) throw invalid(`backup ID ${prefix} is ambiguous`, LIST_HINT);

@@ -13,6 +13,9 @@ import { namesOf, unfinishedRuns } from './records.ts';
 import { RUN_LEDGER, type RunComponents, RunSession } from './run-session.ts';
 import { targetNamed } from './targets/calls.ts';
 
+/** After a manager's reboot, a hook may find its database still starting. */
+const NEW_LEADER_MS = 60_000;
+
 /** Executes the stored backups and verifications, and logs the phases of all runs. */
 export class BackupRunner implements Controller {
   readonly name = 'backup-runs';
@@ -21,9 +24,11 @@ export class BackupRunner implements Controller {
   readonly #components: RunComponents;
   /** The runs whose attempt began while they could go on. */
   readonly #viable = new Set<string>();
+  readonly #electedAt: number;
 
   constructor(components: RunComponents) {
     this.#components = components;
+    this.#electedAt = components.clock.monotonic();
   }
 
   initialKeys(tx: ReadTx): Key[] {
@@ -41,13 +46,14 @@ export class BackupRunner implements Controller {
   }
 
   async reconcile({ id }: Key, { signal }: Attempt): Promise<void> {
-    const { store } = this.#components;
+    const { store, clock } = this.#components;
     const record = store.view((tx) => tx.get('backupRun', id));
     if (!record || !isUnfinished(record)) return;
     if (store.view((tx) => isViable(tx, id))) this.#viable.add(id);
     try {
       await runBackup(
         new RunSession(this.#components, { ledger: RUN_LEDGER, key: id, record, signal }),
+        { isLeaderNew: clock.monotonic() - this.#electedAt < NEW_LEADER_MS },
       );
     } catch (error) {
       // A proposal may have ended the run. Its commit supersedes this attempt, which then did not fail.

@@ -37,6 +37,11 @@ export const RUN_LEDGER: Ledger<BackupRun> = {
   update: (tx, run, change) => tx.update('backupRun', { ...run, ...change }),
 };
 
+/** What a call fails with during a daemon's restart or an election. */
+export function isUnavailable(error: unknown): boolean {
+  return isSwarmError(error, 'SWM_UNAVAILABLE', 'SWM_NO_LEADER', 'SWM_NOT_MANAGER');
+}
+
 /** One leader's attempt at a run, with its calls to restic. */
 export class RunSession extends Session<BackupRun, RunComponents> {
   get executor(): BackupExecutor {
@@ -57,7 +62,6 @@ export class RunSession extends Session<BackupRun, RunComponents> {
   ): Promise<T> {
     const spec = required(this.#target(), 'spec');
     const report = this.progressWriter(recordProgress);
-    const retriesOn = (error: unknown) => isSwarmError(error, 'SWM_UNAVAILABLE');
     try {
       return await this.call(
         (signal, progressed) => {
@@ -67,7 +71,7 @@ export class RunSession extends Session<BackupRun, RunComponents> {
           };
           return job(spec, { signal, onProgress });
         },
-        { retriesOn },
+        { retriesOn: isUnavailable },
       );
     } catch (error) {
       throw withoutCredentials(spec, error);

@@ -17,7 +17,6 @@ import {
   UnrestoredVolume,
 } from '../../../proto/gen/swarm/objects.ts';
 import type { BackupPolicy, VolumeProtection } from '../../../proto/gen/swarm/protection.ts';
-import { ScheduleStatus } from '../../../proto/gen/swarm/protection.ts';
 import {
   StackRevision_State as RevisionState,
   type Stack,
@@ -32,6 +31,7 @@ import { policiesOf } from '../../model/volumes/copies/protection.ts';
 import type { Table, Tables } from '../../store/table.ts';
 import type { Kind, ObjectTypes } from '../../store/types.ts';
 import { CommittedView } from '../../store/views.ts';
+import { statusOnTarget } from '../backups/schedules/series.ts';
 import type { Listing, Restore, VolumeChoice } from './choose-backups.ts';
 import { forkTasks } from './fork-tasks.ts';
 import { plannedCopies, unrestoredVolumes } from './unrestored.ts';
@@ -65,7 +65,10 @@ export function* forkState(tables: Tables, fork: Fork): Steps {
     yield;
   }
   const runs = volumes.groups.map((group) => ({ ...restoreRun(group, fork), meta }));
-  const protections = all(tables.protection).map((one) => forkProtection(one, fork));
+  const restores = new Map(volumes.groups.flat().map((one) => [one.volume, one]));
+  const protections = all(tables.protection).map((one) =>
+    forkProtection(one, restores.get(one.id), fork),
+  );
   const stacks = all(tables.stack).map(withoutRollout);
   const unrestored = bounded(unrestoredVolumes(new CommittedView(tables), volumes));
   const cluster = forkCluster(fork, [
@@ -163,15 +166,23 @@ function forkTarget(spec: BackupTargetSpec, { target, isRehearsal }: Fork): Back
   return { ...spec, address, credentials, cluster };
 }
 
-function forkProtection(protection: VolumeProtection, { isRehearsal }: Fork): VolumeProtection {
+function forkProtection(
+  protection: VolumeProtection,
+  restore: Restore | undefined,
+  { isRehearsal }: Fork,
+): VolumeProtection {
   const { backup } = policiesOf(protection);
   const manual: BackupPolicy | undefined = backup && { ...backup, schedule: '' };
   const assigned =
     isRehearsal && manual ? { ...protection.assigned, backup: manual } : protection.assigned;
   // The last full backup of an emptied volume is as important to the new cluster.
-  const { target, kept = [] } = protection.backups ?? {};
+  const { target = backup?.target ?? '', kept = [] } = protection.backups ?? {};
   const full = kept.filter(({ reason }) => reason === KeptCopy_Reason.EMPTIED);
-  const backups = full.length > 0 ? ScheduleStatus.fromPartial({ target, kept: full }) : undefined;
+  // The stored time is that of the state, which may be older than the volume's last backup.
+  const last = backup &&
+    restore && { target: restore.target, lastSuccessAt: new Date(restore.takenAtMs) };
+  const backups =
+    full.length > 0 || last ? { ...statusOnTarget(target, last), kept: full } : undefined;
   return { ...protection, assigned, standby: undefined, backups };
 }
 

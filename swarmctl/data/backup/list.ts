@@ -65,9 +65,26 @@ async function list(context: Context, volume: string | undefined, flags: ListFla
     // A target that failed may have some.
     if (lists.length < targets.length) return;
     const subject = [volume && `volume ${volume}`, stack && `stack ${stack}`].filter(Boolean);
+    const others = flags.target ? await targetsWith(context, { volume, stack }, flags.target) : [];
+    const elsewhere = others.length > 0 ? `, but there are some on ${others.join(', ')}` : '';
     throw new CliError(
-      `no backup of ${subject.join(' in ')} on ${targets.join(', ')}: "swarmctl backup ls" lists all backups`,
+      `no backup of ${subject.join(' in ')} on ${targets.join(', ')}${elsewhere}: "swarmctl backup ls" lists all backups`,
     );
   }
   printList(context, backups, COLUMNS, flags, ({ ID }) => ID);
+}
+
+/** Only for a hint, so it omits the targets that cannot be read. */
+async function targetsWith(
+  context: Context,
+  filter: Readonly<Record<'volume' | 'stack', string | undefined>>,
+  except: string,
+): Promise<string[]> {
+  const names = (await allTargetNames(context).catch(() => [])).filter((name) => name !== except);
+  const lists = await Promise.all(
+    names.map((target) =>
+      context.api.get<BackupObject[]>('/backups', { ...filter, target }).catch(() => []),
+    ),
+  );
+  return names.filter((_, at) => lists[at]?.length);
 }

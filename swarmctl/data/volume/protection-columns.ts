@@ -44,8 +44,9 @@ function standbyText(protection: Protection, now: number): string {
 
 function backupText(protection: Protection, now: number): string {
   if (!protection?.Backup) return '';
-  const { LastSuccessAt, Target, Error: error } = protection.Backup;
-  const text = LastSuccessAt ? `${ageText(LastSuccessAt, now)} ago to ${Target}` : 'none yet';
+  const { LastSuccessAt, Target, FormerTarget, Error: error } = protection.Backup;
+  const none = FormerTarget ? `none yet on ${Target}, earlier ones on ${FormerTarget}` : 'none yet';
+  const text = LastSuccessAt ? `${ageText(LastSuccessAt, now)} ago to ${Target}` : none;
   return error ? `${text} (failing)` : text;
 }
 

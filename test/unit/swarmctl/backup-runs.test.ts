@@ -190,8 +190,11 @@ testCases('backup runs', [
   },
   ...['typo', '--stack typo'].map((subject) => ({
     args: backup(`ls --target nas ${subject}`),
-    routes: { 'GET /backups': { json: [] } },
-    stderr: /no backup of (volume|stack) typo on nas/,
+    routes: {
+      'GET /backup-targets': { json: [{ Name: 'nas' }, { Name: 'old' }] },
+      'GET /backups': inTurn({ json: [] }, { json: [stored] }),
+    },
+    stderr: /no backup of (volume|stack) typo on nas, but there are some on old/,
     code: 1,
   })),
   {

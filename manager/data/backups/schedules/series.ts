@@ -40,9 +40,25 @@ export function seriesAt(tx: ReadTx, key: Key): Series | undefined {
   if (!policy) return undefined;
   const { target } = policy;
   const stored = storedStatus(tx, key);
-  const status =
-    stored && isForTarget(stored, target) ? stored : ScheduleStatus.fromPartial({ target });
+  const status = stored && isForTarget(stored, target) ? stored : statusOnTarget(target, stored);
   return { key, volume, policy, status };
+}
+
+/** A status starts anew with each target, but remembers where the last backup is. */
+export function statusOnTarget(
+  target: string,
+  before: Partial<ScheduleStatus> | undefined,
+): ScheduleStatus {
+  const known = [before, before?.former].flatMap((one) =>
+    one?.target && one.lastSuccessAt
+      ? { target: one.target, lastSuccessAt: one.lastSuccessAt }
+      : [],
+  );
+  return ScheduleStatus.fromPartial({
+    target,
+    lastSuccessAt: known.find((one) => isForTarget(one, target))?.lastSuccessAt,
+    former: known.find((one) => !isForTarget(one, target)),
+  });
 }
 
 export function seriesOfTarget(

@@ -49,13 +49,16 @@ export async function callTarget<T>(
   { clock, backupExecutor }: Pick<BackupContext, 'clock' | 'backupExecutor'>,
   spec: BackupTargetSpec,
   call: (executor: BackupExecutor, signal: AbortSignal) => Promise<T>,
+  timeoutSeconds: number = BACKUP_RUN_LIMITS.request.max,
 ): Promise<T> {
   const executor = requirePort(backupExecutor);
-  const { max } = BACKUP_RUN_LIMITS.request;
   const late = () =>
-    new SwarmError('SWM_TIMEOUT', `backup target ${nameOf(spec)} did not answer within ${max} s`);
+    new SwarmError(
+      'SWM_TIMEOUT',
+      `backup target ${nameOf(spec)} did not answer within ${timeoutSeconds} s`,
+    );
   try {
-    return await within(clock, { ms: max * 1_000, late }, (signal) =>
+    return await within(clock, { ms: timeoutSeconds * 1_000, late }, (signal) =>
       unlessAborted(call(executor, signal), signal),
     );
   } catch (cause) {

@@ -86,7 +86,7 @@ const volumeOwner = 'Stack SharedWith Detached';
 export const volumeProtection = fieldsOf<VolumeProtectionObject>()({
   $: 'Volume Home Group Assigned',
   Standby: { $: 'Every Overdue', Copy: 'Node TakenAt Bytes SentBytes Pause', Error: message },
-  Backup: { $: 'Target Schedule Timezone Keep LastSuccessAt', Error: message },
+  Backup: { $: 'Target Schedule Timezone Keep LastSuccessAt FormerTarget', Error: message },
   Snapshot: { $: 'MaxPause Service Timeout MayShrink', Before: hide, After: hide },
 });
 const volume = {

@@ -37,6 +37,7 @@ export function protectionToApi(tx: ReadTx, volume: string, now: number): Volume
       Timezone: backup.timeZone || 'UTC',
       Keep: formatRetention(backup.keep),
       LastSuccessAt: record?.backups?.lastSuccessAt?.toISOString(),
+      FormerTarget: record?.backups?.lastSuccessAt ? undefined : record?.backups?.former?.target,
       Error: record?.backups?.obstacle || record?.backups?.error || undefined,
     },
     Snapshot: snapshot && {

@@ -1,4 +1,5 @@
 import type { FastifyReply } from 'fastify';
+import type { Caller } from '../../../../common/api/access/roles.ts';
 import type {
   BackupObject,
   BackupRemovalPlan,
@@ -23,6 +24,7 @@ import {
   stackTargets,
   validateRemoval,
   validateRestore,
+  withOtherTargets,
 } from '../../../../manager/index.ts';
 import type {
   BackupRun,
@@ -168,7 +170,7 @@ async function previewRestore(
   validateRestore(wanted);
   const caller = restrictedAccess(reply.request)?.caller;
   const { target, backups } = await readRepositories(components, reply, wanted, ['volumes']);
-  return requireManager(components.node).read((tx) =>
+  return readPlan(components, caller, (tx) =>
     restorePlanOf(
       tx,
       [planRestore(tx, { ...wanted, target }, backups, caller)],
@@ -190,9 +192,19 @@ async function previewStackRestore(
       readRepositories(components, reply, { target: nameOf(spec) }, ['volumes']),
     ),
   );
-  return manager.read((tx) =>
+  return readPlan(components, caller, (tx) =>
     restorePlanOf(tx, planStackRestore(tx, wanted, listings, caller), listings),
   );
+}
+
+function readPlan<T>(
+  { node, clock, backupExecutor }: ApiComponents,
+  caller: Caller | undefined,
+  plan: (tx: ReadTx) => T,
+): Promise<T> {
+  const manager = requireManager(node);
+  const store = { view: manager.readLocal.bind(manager) };
+  return withOtherTargets({ clock, backupExecutor, store }, caller, manager.read(plan));
 }
 
 function restorePlanOf(
@@ -222,7 +234,7 @@ async function previewRemoval(
   const caller = restrictedAccess(reply.request)?.caller;
   const kinds: RepositoryKind[] = caller ? ['volumes'] : ['volumes', 'cluster'];
   const { target, backups } = await readRepositories(components, reply, wanted, kinds);
-  return requireManager(components.node).read((tx) => {
+  return readPlan(components, caller, (tx) => {
     const plan = planRemoval(tx, { ...wanted, target }, backups, caller);
     const convert = backupConverter(backups, target, clusterOf(tx).id);
     return {

@@ -12,6 +12,7 @@ import { required } from '../../../../admission/required.ts';
 import { requireObject, writeOnce } from '../../../../admission/write.ts';
 import { nameOf } from '../../../../model/specs/specs.ts';
 import { chooseTarget, createRun, startRun } from '../../../backups/operations.ts';
+import { withOtherTargets } from '../../../backups/other-targets.ts';
 import { namesOf } from '../../../backups/records.ts';
 import { requireNoRemoval } from '../../../backups/removal-plan.ts';
 import { isExpiring } from '../../../backups/retention.ts';
@@ -64,7 +65,7 @@ export async function startStackRestore(
       return { target: nameOf(spec), backups: await listBackups(context, spec) };
     }),
   );
-  const runId = await writeOnce(context, (tx) => {
+  const written = writeOnce(context, (tx) => {
     for (const { id } of targets) requireObject(tx, 'backupTarget', id);
     const runs = planStackRestore(tx, request, listings, restrictedCaller(context.origin));
     const batchId = newId(context.random);
@@ -80,7 +81,7 @@ export async function startStackRestore(
     }
     return batchId;
   });
-  return { runId };
+  return { runId: await withOtherTargets(context, restrictedCaller(context.origin), written) };
 }
 
 function listBackups(context: BackupContext, spec: BackupTargetSpec): Promise<StoredBackup[]> {

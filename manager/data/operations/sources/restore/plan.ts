@@ -1,12 +1,7 @@
 // Turns a request for a restore into a run.
 
 import type { Caller } from '../../../../../common/api/access/roles.ts';
-import {
-  conflict,
-  failedPrecondition,
-  invalid,
-  SwarmError,
-} from '../../../../../common/base/errors.ts';
+import { conflict, failedPrecondition, invalid } from '../../../../../common/base/errors.ts';
 import { safeCount } from '../../../../../common/base/safe-count.ts';
 import { latestCompleteGroup } from '../../../../../common/data/backups/groups.ts';
 import type { StoredBackup } from '../../../../../common/data/backups/stored-backup.ts';
@@ -38,6 +33,7 @@ import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
+import { NoBackupError } from '../../../backups/other-targets.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
 import { requireIdle } from '../../../holds/checks.ts';
 import { changedSecretWarnings } from '../../changed-secrets.ts';
@@ -135,9 +131,16 @@ function selectBackups(
         ? `Another cluster's backup must be named by its ID. ${LIST_HINT}`
         : LIST_HINT;
     const what = backupId ? `backup ${backupId}` : 'backup';
-    throw new SwarmError('SWM_NOT_FOUND', `target ${target} has no ${what} of volume ${volume}`, {
-      hint,
-    });
+    throw new NoBackupError(
+      'SWM_NOT_FOUND',
+      `target ${target} has no ${what} of volume ${volume}`,
+      {
+        targets: [target],
+        volumes: [volume],
+        idPrefix: backupId,
+        hint,
+      },
+    );
   }
   if (backupId && other) throw invalid(`backup ID ${backupId} is ambiguous`, LIST_HINT);
   const group = latestCompleteGroup(

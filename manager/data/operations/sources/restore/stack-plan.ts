@@ -1,12 +1,7 @@
 // Turns a request to restore a stack into one run for each snapshot.
 
 import type { Caller } from '../../../../../common/api/access/roles.ts';
-import {
-  conflict,
-  failedPrecondition,
-  invalid,
-  SwarmError,
-} from '../../../../../common/base/errors.ts';
+import { conflict, failedPrecondition, invalid } from '../../../../../common/base/errors.ts';
 import { groupBy } from '../../../../../common/base/group-by.ts';
 import { truncatedList } from '../../../../../common/base/text.ts';
 import { completeGroupOf } from '../../../../../common/data/backups/groups.ts';
@@ -21,6 +16,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
+import { NoBackupError } from '../../../backups/other-targets.ts';
 import { namesOf } from '../../../backups/records.ts';
 import { skippedVolumesOf } from '../../../backups/stack-volumes.ts';
 import { homesOf } from './placement.ts';
@@ -63,7 +59,7 @@ export function planStackRestore(
   checkLimit(BACKUP_RUN_LIMITS.excluded, 'Exclude', excluded.length);
   checkLimit(BACKUP_RUN_LIMITS.batchVolumes, 'Pinned', pinnedIds.length);
   const all = listings.flatMap(({ target, backups }) => backups.map((one) => ({ ...one, target })));
-  const targets = listings.map(({ target }) => target).join(' or ');
+  const targets = listings.map(({ target }) => target);
   const visible = all.filter((one) => !caller || maySeeBackup(tx, caller, one));
   const anchor = backupId ? findAnchor(request, visible, targets) : undefined;
   const candidates = rankCandidates(tx, visible, anchor);
@@ -71,9 +67,17 @@ export function planStackRestore(
   const choices = choose(tx, request, scope, candidates, all);
   requireAsRequested(request, choices, anchor);
   if (choices.length === 0)
-    throw new SwarmError('SWM_NOT_FOUND', `stack ${stack} has no backup to restore on ${targets}`, {
-      hint: `Another cluster's backup must be named by its ID. ${listHint(stack)}`,
-    });
+    throw new NoBackupError(
+      'SWM_NOT_FOUND',
+      `stack ${stack} has no backup to restore on ${targets.join(' or ')}`,
+      {
+        targets,
+        ...(scope.destinations.length > 0
+          ? { volumes: scope.destinations.map(({ volume }) => volume) }
+          : { stack }),
+        hint: `Another cluster's backup must be named by its ID. ${listHint(stack)}`,
+      },
+    );
   const omitted = omissions(tx, request, scope, choices, targets);
   checkLimit(BACKUP_RUN_LIMITS.batchVolumes, 'volumes', choices.length);
   const runs = [...groupBy(choices, (choice) => runKey(tx, choice)).values()].map((group) => {
@@ -97,12 +101,16 @@ export function planStackRestore(
 function findAnchor(
   { stack, backupId }: StartStackRestoreRequest,
   backups: readonly Candidate[],
-  targets: string,
+  targets: readonly string[],
 ): Candidate {
   const [anchor, ...others] = backups.filter(({ id }) => id.startsWith(backupId));
   const hint = listHint(stack);
   if (!anchor)
-    throw new SwarmError('SWM_NOT_FOUND', `backup ${backupId} is not on ${targets}`, { hint });
+    throw new NoBackupError(
+      'SWM_NOT_FOUND',
+      `backup ${backupId} is not on ${targets.join(' or ')}`,
+      { targets, idPrefix: backupId, hint },
+    );
   if (others.some(({ id }) => id !== anchor.id))
     throw invalid(`backup ID ${backupId} is ambiguous`, hint);
   return anchor;
@@ -187,7 +195,7 @@ function omissions(
   request: StartStackRestoreRequest,
   { destinations, unused }: StackScope,
   choices: readonly Choice[],
-  targets: string,
+  targets: readonly string[],
 ): string[] {
   const restored = new Set(choices.map(({ destination }) => destination.name));
   const isOmitted = (one: Destination): boolean =>
@@ -195,15 +203,20 @@ function omissions(
   const lacking = destinations.filter(isOmitted);
   const expected = lacking.filter(({ volume }) => policyTarget(tx, volume) !== undefined);
   if (expected.length > 0)
-    throw failedPrecondition(
-      `no complete backup of ${listOf(expected)} is on ${targets}, despite a backup policy`,
-      `Nothing was changed. To restore only the other volumes, add ${expected.map(({ name }) => `--exclude ${name}`).join(' ')}`,
+    throw new NoBackupError(
+      'SWM_FAILED_PRECONDITION',
+      `no complete backup of ${listOf(expected)} is on ${targets.join(' or ')}, despite a backup policy`,
+      {
+        targets,
+        volumes: expected.map(({ volume }) => volume),
+        hint: `Nothing was changed. To restore only the other volumes, add ${expected.map(({ name }) => `--exclude ${name}`).join(' ')}`,
+      },
     );
   const unsupported = skippedVolumesOf(tx, request.stack).map((name) => ({ name, volume: name }));
   const warning = (reason: string, omitted: readonly Destination[]): string[] =>
     omitted.length > 0 ? [`not restored, ${reason}: ${listOf(omitted)}`] : [];
   return [
-    ...warning(`for lack of a complete backup on ${targets}`, lacking),
+    ...warning(`for lack of a complete backup on ${targets.join(' or ')}`, lacking),
     ...warning('because the stack no longer uses them', unused.filter(isOmitted)),
     ...warning("because the stack's backups skip them", unsupported.filter(isOmitted)),
   ];

@@ -14,7 +14,7 @@ import {
 } from '../../../../../proto/gen/swarm/backups.ts';
 import { Retention } from '../../../../../proto/gen/swarm/protection.ts';
 import { backupRunToApi } from '../../../../../swarmd/api/convert/data/backups.ts';
-import { backupBench, HOUR, MINUTE } from './backup-bench.ts';
+import { backupBench, HOUR, MINUTE, targetSpec } from './backup-bench.ts';
 
 test('a group gets one backup per instant, and one after any downtime', async (t) => {
   const bench = await backupBench(t);
@@ -240,4 +240,65 @@ test('a run names what it expired up to a limit, and a deployer sees only its ow
     summary({ Name: 'ci', Role: 'deployer', Stacks: ['s7'], Via: 'token' }),
     'expired 7',
   );
+});
+
+test('a failure stays while a restore runs', async (t) => {
+  const bench = await backupBench(t);
+  await bench.protect({});
+  await bench.backUp();
+  bench.executor.fail('backUp', 'the target is full');
+  await bench.backUp();
+  bench.executor.block('stage');
+  await bench.restore();
+  assert.deepEqual(await bench.alerts(), ['backup-failed data']);
+});
+
+for (const [schedule, outcome, alerts] of [
+  ['@hourly', 'returns', []],
+  ['@hourly', 'stays unreachable', ['backup-failed data']],
+  ['* 1 * * *', 'stays unreachable', ['backup-failed data']],
+  ['@hourly', 'is down', ['backup-missed data']],
+] as const) {
+  test(`an interrupted backup alerts only if that persists: ${schedule}, its node ${outcome}`, async (t) => {
+    const bench = await backupBench(t);
+    await bench.protect({ schedule });
+    bench.executor.steps.backUp = () =>
+      Promise.reject(new SwarmError('SWM_UNAVAILABLE', 'no connection'));
+    await bench.run(HOUR + MINUTE);
+    assert.deepEqual([bench.runs()[0]?.phase, await bench.alerts()], [Phase.CANCELLED, []]);
+    if (outcome === 'returns') bench.executor.steps = {};
+    if (outcome === 'is down') await bench.down('a');
+    await bench.run(7 * MINUTE);
+    assert.deepEqual(
+      (await bench.alerts()).filter((one) => one.startsWith('backup')),
+      alerts,
+    );
+    assert.equal(bench.executor.backups.length > 0, outcome === 'returns');
+  });
+}
+
+test('after a change of target, a restore names the former one, even once it is removed', async (t) => {
+  const bench = await backupBench(t);
+  await bench.protect({});
+  await bench.backUp();
+  await bench.api.createBackupTarget({ spec: targetSpec('new') });
+  await bench.protect({ target: 'new' });
+  t.mock.method(bench.executor, 'list', async ({ address }: { address: string }) =>
+    address === '/mnt/nas' ? bench.executor.backups : [],
+  );
+  await assert.rejects(bench.restore(), {
+    hint: /^Target nas has a backup of data .* --target nas/,
+  });
+  await bench.settled(bench.api.removeBackupTarget({ name: 'nas', force: false }));
+  await assert.rejects(bench.restore(), { hint: /^Earlier backups went to target nas/ });
+});
+
+test("a backup that fails right after a manager's reboot alerts only if its retry fails", async (t) => {
+  const bench = await backupBench(t);
+  await bench.protect({ schedule: '@hourly' });
+  bench.executor.fail('backUp', 'the database system is starting up');
+  await bench.failOver(HOUR);
+  assert.deepEqual([bench.runs().length, await bench.alerts()], [1, []]);
+  await bench.run(MINUTE);
+  assert.deepEqual(await bench.alerts(), ['backup-failed data']);
 });

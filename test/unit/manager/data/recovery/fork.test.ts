@@ -56,6 +56,19 @@ test('a recovered state has a new identity, and nothing that waits for an old no
   assert.match(world.obstacle('db'), /was lost/, 'a cancelled restore releases nothing');
 });
 
+test("a recovered volume's last backup is the one that it is restored from", () => {
+  const statusWith = (target: string) => {
+    const world = protectedWorld(target);
+    world.recover([backup('data', 50)]);
+    return world.tx.get('protection', 'data')?.backups;
+  };
+  assert.deepEqual(statusWith('offsite')?.lastSuccessAt, new Date(50));
+  assert.deepEqual(statusWith('second')?.former, {
+    target: 'offsite',
+    lastSuccessAt: new Date(50),
+  });
+});
+
 test('each group gets its latest complete snapshot, from any target', () => {
   const world = new LostWorld();
   world.service('db', ['data', 'wal']);
