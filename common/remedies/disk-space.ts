@@ -1,8 +1,9 @@
 /** The commands work from any client of a manager, so they name the node, or else cover all nodes. */
 export function freeSpaceAdvice(node?: string): string {
-  const system = (verb: string): string =>
-    node ? `"swarmctl system ${verb} --node ${node}"` : `"swarmctl --cluster system ${verb}"`;
-  return `Free disk space with ${system('prune')}. If that is not enough, ${system('df')} shows what uses the disk, and "swarmctl volume kept" lists old copies of volumes.`;
+  const [prune, df] = node
+    ? [`"swarmctl system prune --node ${node}"`, `"swarmctl system df --node ${node}"`]
+    : ['"swarmctl --cluster system prune"', '"swarmctl --cluster system df"'];
+  return `Free disk space with ${prune}. If that is not enough, ${df} shows what uses the disk, and "swarmctl volume kept" lists old copies of volumes.`;
 }
 
 /** For an engine, which knows neither its node's name nor whether it is in a swarm. */
