@@ -45,7 +45,7 @@ export class BuiltImages {
     if (!needed) return [];
     for (const { id } of needed) {
       imageUsage.touch(id);
-      imageUsage.leases.endImplicit(id);
+      imageUsage.leases.onDeployed(id);
     }
     const inUse = imagesInUse(table);
     return all

@@ -46,8 +46,9 @@ export class ImageLeases {
   }
 
   /** Call it when a spec names the image: its deploy has been sent. */
-  endImplicit(imageId: string): void {
+  onDeployed(imageId: string): void {
     this.#leases.delete(imageId);
+    for (const { arrived } of this.#leases.values()) arrived.delete(imageKey(imageId));
   }
 
   covers(keys: readonly string[]): boolean {

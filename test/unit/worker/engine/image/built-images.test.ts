@@ -76,6 +76,17 @@ describe("a deploy's image", { skip: skipReason }, () => {
     assert.equal(await survives(id), false);
   });
 
+  it('is not kept by an abandoned deploy of its stack', async () => {
+    lab.engine.images.lease('shop', 'abandoned', ['other']);
+    const id = await build('deployed');
+    lab.engine.setNeededImages(async (keys) => keys);
+    await lab.engine.images.collector.collect();
+    lab.engine.setNeededImages(async () => []);
+    const hasSurvived = await survives(id);
+    lab.engine.images.lease('shop', 'abandoned', []);
+    assert.equal(hasSurvived, false);
+  });
+
   it('stays while it is needed, without a leader, and outside a swarm', async () => {
     const id = await build('needed');
     lab.engine.setNeededImages(async (keys) => keys);

@@ -8,8 +8,10 @@ import { after, before, describe, it, test } from 'node:test';
 import { pack } from 'tar-stream';
 import { gcCandidates, usedPercent } from '../../../../../worker/engine/image/gc/policy.ts';
 import type { ImageName } from '../../../../../worker/runtime/image/store/store.ts';
+import { imageArchive, layerWith } from '../../../../support/image-archive.ts';
 import { eventually, Lab, skipReason } from '../harness.ts';
 import { RegistryServer } from '../registry-server.ts';
+import { once } from '../rootfs.ts';
 
 const MIB = 2 ** 20;
 
@@ -156,5 +158,21 @@ describe('on a small disk', { skip: skipReason }, () => {
     const old = await pulled('large', 8 * MIB);
     await lab.engine.images.pull(next.digest, {});
     assert.deepEqual([await has(old), await has(next)], [false, true]);
+  });
+
+  it('uploads and loads evict the images of earlier deploys', async () => {
+    const { images } = lab.engine;
+    images.collector.configure(policy);
+    await lab.engine.reclaimer.evictAll(['pulled-images']);
+    images.collector.configure({ ...policy, minAgeMs: 3_600_000 });
+    const archive = () => once(imageArchive(layerWith(randomBytes(3.5 * MIB).toString('hex'))));
+    for (const deploy of ['first', 'second']) {
+      images.lease('shop', deploy, ['web']);
+      await images.upload('shop', archive());
+      images.lease('shop', deploy, []);
+      assert.equal((await images.uploadUsage('shop')).Images, 1);
+    }
+    await images.load(archive());
+    assert.equal((await images.uploadUsage('shop')).Images, 0);
   });
 });
