@@ -248,6 +248,8 @@ test('an import brings back the data of an export', { skip }, async (t) => {
   await inTask('wiki', 'echo later | tee /data/page /data/extra');
   await swarmctl('volume import pages --stop --force -i /run/pages.tar');
   assert.equal(await inTask('wiki', 'cat /data/*'), 'saved');
+  assert.match(await swarmctl('volume kept --remove --yes pages'), /import.*Removed 1 kept copy/s);
+  assert.doesNotMatch(await swarmctl('volume ls --cluster -q'), /pages\.replaced/);
 });
 
 test('image garbage collection removes an unused image', { skip }, async () => {

@@ -26,7 +26,7 @@ export function comparableCopies(tx: ReadTx, volume: string): KeptRecord[] {
 export function originalsFor(tx: ReadTx, claimId: string): KeptRecord[] {
   const copy = keptRecord(tx, tx.get('claim', claimId));
   const kept = copy?.stamp.kept;
-  if (!copy || !kept?.cause || kept.reason === Reason.EMPTIED) return [];
+  if (!copy || !kept?.cause || kept.reason === Reason.EMPTIED || copy.stamp.lineage) return [];
   const all = supportsLevel(tx, KEPT_COPIES_FEATURE_LEVEL) ? comparableCopies(tx, copy.volume) : [];
   if (!all.some(({ id }) => id === copy.id)) return [];
   const ownerOf = ({ claim, name }: KeptRecord) => copyOwnership(tx, claim.nodeId, name)?.stack;

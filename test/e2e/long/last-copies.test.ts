@@ -81,7 +81,9 @@ async function removeKeptVolumes(): Promise<void> {
           lab.manager,
           'sh',
           '-c',
-          /"(swarmctl --cluster volume rm [^"]+)"/.exec(one.advice)?.[1] ?? 'false',
+          /"(swarmctl (--cluster volume rm|volume kept --remove) [^"]+)"/
+            .exec(one.advice)?.[1]
+            ?.replace('--remove', '--remove --yes') ?? 'false',
         );
     assert.deepEqual([...keptOn(home), ...keptOn(spare)], []);
     assert.ok(!existsSync(dataOn(spare)));

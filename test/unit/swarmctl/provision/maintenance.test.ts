@@ -195,6 +195,16 @@ describe('the plan of a removal', () => {
     assert.equal(plan('worker leader', { ...survey, copies, soleGlobals: [] }).text, '');
   });
 
+  test('a replaced copy is told from the live one', () => {
+    const copies = [
+      copy('data.replaced-1', 'vm1', { KeptCopyOf: 'data' }),
+      copy('data', 'vm2', { Home: 'vm2' }),
+    ];
+    assert.deepEqual(plan('worker leader', { copies }).leftovers, [
+      ['volume data.replaced-1', 'kept: a replaced copy of data; the live copy is on vm2'],
+    ]);
+  });
+
   test('everything that stays is named', () => {
     const survey = {
       drain: [step('volume data', 'move-volume')],

@@ -20,7 +20,8 @@ export function checkKeptRemoval(
   checkKept({ name, stamp: reason.stamp }, own);
   if (reason.kind === 'confirmed') return;
   // An earlier release recorded no cause, and promised that its copies stay.
-  if (!keptCopyOf(own) || !own?.kept?.cause)
+  // A lineage shows an export, which takes no lock and may still be reading.
+  if (!keptCopyOf(own) || !own?.kept?.cause || own.lineage)
     throw conflict(`only a user may remove volume ${name}`);
   if (!reason.digest || reason.digest !== reason.originalDigest)
     throw conflict(`volume ${name} differs from the copy that stays`);

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { Caller } from '../../../../../common/api/access/roles.ts';
+import type { KeptCopyNode } from '../../../../../common/data/kept-copies.ts';
+import type { KeptContext } from '../../../../../manager/data/kept/context.ts';
+import { originalsFor } from '../../../../../manager/data/kept/duplicates.ts';
+import {
+  listKeptCopies,
+  ownsKeptCopy,
+  removeKeptCopy,
+} from '../../../../../manager/data/kept/operations.ts';
+import { lastCopyWarnings } from '../../../../../manager/nodes/membership/last-copies.ts';
+import {
+  KeptCause,
+  KeptCopy,
+  KeptCopy_Reason as Reason,
+  VolumeStamp_State as State,
+  VolumeOrigin,
+} from '../../../../../proto/gen/swarm/volumes.ts';
+import { recordBench } from '../records/record-bench.ts';
+
+/** Volume `data` of stack `shop` is live on node `a`. */
+async function keptBench(t: TestContext) {
+  const bench = await recordBench(t);
+  const { store, clock, report } = bench;
+  const origin = (stack: string) => VolumeOrigin.fromPartial({ stack });
+  await report('a', { generation: 2, origin: origin('shop') });
+  const removed: string[] = [];
+  const sizes: Record<string, number> = {};
+  const nodeOf = (nodeId: string): Partial<KeptCopyNode> => ({
+    measure: async () => ({ bytes: sizes[nodeId] ?? 10, sinceMs: 0, hasContainers: false }),
+    remove: async ({ name }) => void removed.push(`${nodeId}/${name}`),
+  });
+  const context: KeptContext = {
+    clock,
+    read: async (view) => store.view(view),
+    keptCopies: (id) => nodeOf(id) as KeptCopyNode,
+  };
+  return {
+    bench,
+    context,
+    removed,
+    sizes,
+    keep: (node: string, id: string, kept: Partial<KeptCopy>, stack = 'shop') =>
+      report(
+        node,
+        { id, origin: origin(stack), kept: KeptCopy.fromPartial({ volume: 'data', ...kept }) },
+        `data.replaced-${id}`,
+      ),
+    originals: (node: string, id: string) =>
+      store
+        .view((tx) => originalsFor(tx, `${node}/data.replaced-${id}`))
+        .map(({ stamp }) => stamp.id),
+    first: async () => (await listKeptCopies(context)).Copies[0]!,
+  };
+}
+
+test('an original comes earlier, has the same owner, and is on a node that is up', async (t) => {
+  const { bench, keep, originals } = await keptBench(t);
+  const cause = KeptCause.STANDBY;
+  await keep('b', '1', { cause });
+  await keep('c', '2', { cause });
+  await keep('a', '3', { cause: KeptCause.RESTORE });
+  await keep('a', '4', {});
+  await keep('a', '5', { cause, reason: Reason.EMPTIED });
+  await keep('c', '0', { cause }, 'other');
+  assert.deepEqual(originals('b', '1'), ['3', '4', '5']);
+  for (const id of ['3', '4', '5']) assert.deepEqual(originals('a', id), []);
+  await bench.down('a');
+  assert.deepEqual([originals('b', '1'), originals('c', '2')], [[], ['1']]);
+});
+
+test('a confirmed copy stays if it is the fuller one, or has become current', async (t) => {
+  const { bench, context, first, removed, sizes } = await keptBench(t);
+  await bench.report('b', { state: State.MOVED });
+  const { ID, Cause, Live, MayHaveUniqueWrites, Spared } = await first();
+  assert.deepEqual(
+    [Cause, Live, MayHaveUniqueWrites, Spared],
+    ['move', 'a/data', false, undefined],
+  );
+  sizes['a'] = 1;
+  await assert.rejects(removeKeptCopy(context, ID), /less than half/);
+  await bench.adopt('b');
+  await assert.rejects(removeKeptCopy(context, ID), /no longer a kept copy/);
+  assert.equal((await first()).Cause, 'adoption');
+  assert.deepEqual(removed, []);
+});
+
+test('a copy is spared while its live copy is emptied or unreachable', async (t) => {
+  const { bench, context, first, keep } = await keptBench(t);
+  const lineage = { snapshots: 1, branches: [{ id: 'b', first: 1 }], lastFull: 0, takenAtMs: 0 };
+  await keep('b', '1', {
+    reason: Reason.EMPTIED,
+    version: { dataId: 'x', generation: 2, lineage },
+  });
+  const { ID } = await first();
+  await bench.report('a', { generation: 2, lineage: { ...lineage, lastFull: 1 } });
+  await assert.rejects(removeKeptCopy(context, ID), /a\/data was emptied/);
+  await bench.down('a');
+  await assert.rejects(removeKeptCopy(context, ID), /node a is unreachable/);
+  assert.deepEqual((await listKeptCopies(context)).Warnings, ['node a is unreachable']);
+});
+
+test("a deployer removes only its stacks' copies", async (t) => {
+  const { context, first, keep, removed } = await keptBench(t);
+  await keep('b', '1', {});
+  const { ID } = await first();
+  const removeAs = (stack: string) =>
+    removeKeptCopy(context, ID, (copy, tx) =>
+      ownsKeptCopy(tx, { Role: 'deployer', Stacks: [stack] } as unknown as Caller, copy),
+    );
+  await assert.rejects(removeAs('other'), { code: 'SWM_NOT_FOUND' });
+  await removeAs('shop');
+  assert.deepEqual(removed, ['b/data.replaced-1']);
+});
+
+test("a node's removal tells a replaced copy from the live one", async (t) => {
+  const { bench, keep } = await keptBench(t);
+  await keep('b', '1', {});
+  assert.match(
+    bench.store.view((tx) => lastCopyWarnings(tx, 'b')).join(),
+    /a replaced copy of volume data \(the live copy is on a\)/,
+  );
+});
