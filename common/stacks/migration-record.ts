@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 
 /** Names the source of an imported object. On a stack's config, it marks an import before 0.5.0. */
 export const ORIGIN_LABEL = 'swarmctl.import.origin';
+/** The name under which a migration created a volume. */
+export const NAME_LABEL = 'swarmctl.import.name';
 
 export interface MigrationRecord {
   /** The ID of the source: a Docker Swarm, or the engine of a Compose project. */

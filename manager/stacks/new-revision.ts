@@ -42,6 +42,7 @@ import { manyWriterMounts } from '../model/volumes/local-volumes.ts';
 import { sizeOf } from '../store/encoding/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../store/types.ts';
 import { type DataPlan, planData } from './data/data-plan.ts';
+import { type HandoverPlan, NO_HANDOVERS, planVolumeHandovers } from './data/volume-handover.ts';
 import { prunedServices } from './leftovers.ts';
 import { withoutCeiling } from './plan/limits.ts';
 import type { StackPlan } from './plan/plan.ts';
@@ -77,6 +78,7 @@ export interface RevisionRequest {
 }
 
 interface Rehearsal extends DataPlan {
+  readonly handovers: HandoverPlan;
   readonly schedule?: StackScheduleResult | undefined;
 }
 
@@ -247,9 +249,12 @@ function* rehearsal(
     orphans: orphansIn(plan.content),
     isAdmin: !spec.caller,
   });
+  // Nobody reads the plan of an automatic rollback.
+  const handovers = isRollback ? NO_HANDOVERS : yield* planVolumeHandovers(tx, spec);
   return {
     ...dataPlan,
-    warnings: [...warnings, ...dataPlan.warnings],
+    handovers,
+    warnings: [...warnings, ...dataPlan.warnings, ...handovers.warnings],
     schedule: schedule && (yield* schedulePlan(tx, plan.content, schedule, planning.now)),
   };
 }

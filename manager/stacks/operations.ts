@@ -31,6 +31,7 @@ import { contentOf, findStack, isUnderWay, serviceOf } from '../model/specs/stac
 import { notFound } from '../store/errors.ts';
 import { planData } from './data/data-plan.ts';
 import { checkExternalVolumes } from './data/external-volumes.ts';
+import { handOverVolumes, planVolumeHandovers } from './data/volume-handover.ts';
 import { SHARED_KINDS } from './leftovers.ts';
 import {
   commitRevision,
@@ -107,7 +108,13 @@ export async function deployStack(
     if (!isFine && !options?.dryRun) await startVerifying(context, spec);
     const { data, warnings } = await slices.run(planData(planning, planning.tx));
     const acme = await slices.run(stackCertificateWarnings(planning.tx, name));
-    return { ...unchanged(stack), data, warnings: [...plan.warnings, ...acme, ...warnings] };
+    const handovers = await slices.run(planVolumeHandovers(planning.tx, spec));
+    if (!options?.dryRun) await handOverVolumes(context, name, handovers);
+    return {
+      ...unchanged(stack),
+      data,
+      warnings: [...plan.warnings, ...acme, ...warnings, ...handovers.warnings],
+    };
   });
 }
 
@@ -238,9 +245,16 @@ async function submit(
       authorizePlan(actor, nameOf(request.spec), request.plan),
     );
   }
-  const { data, replaced, schedule, warnings: rehearsed } = await rehearse(context, request);
+  const {
+    data,
+    replaced,
+    schedule,
+    handovers,
+    warnings: rehearsed,
+  } = await rehearse(context, request);
   const baseRevision = revisionOf(stack);
   const revision = options?.dryRun ? baseRevision : await commitRevision(context, request);
+  if (!options?.dryRun) await handOverVolumes(context, nameOf(request.spec), handovers);
   return {
     baseRevision,
     revision,

@@ -112,6 +112,7 @@ test('sidecars, hooks, exec, stop, run and down --volumes', { skip }, async () =
   assert.equal(await inProject('run db cat /data/index.html'), 'row');
   await inProject('stop');
   assert.equal(await lab.swarmctl(lab.manager, 'ps', '-q'), '');
+  await assert.rejects(lab.swarmctl(lab.manager, 'volume', 'rm', 'pod_data'), /by service pod_db/);
   await inProject('down --volumes');
   assert.equal(await lab.swarmctl(lab.manager, 'volume', 'ls', '-q'), '');
 });

@@ -40,7 +40,7 @@ export function scopeOf(tx: ReadTx, caller: Caller): Scope {
 }
 
 /** The stacks that exist, and those that a user's list announces. */
-function knownStacks(tx: ReadTx, own: readonly string[]): string[] {
+export function knownStacks(tx: ReadTx, own: readonly string[]): string[] {
   const names = existingStacks(tx);
   // Of two announced names that differ only in case, the first to deploy wins: else neither could.
   const folded = new Set(own.map((name) => name.toLowerCase()));

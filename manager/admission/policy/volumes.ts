@@ -80,8 +80,13 @@ function* accessViolations(context: Context, access: VolumeAccess, mount: Mount)
     yield `volume ${id} has driver options: ${shareRemedy(id, stack)}`;
   else if (!isGranted(access, { stack, mount })) {
     const foreign = [owner, access.stack].find((one) => !owns(context, one || undefined));
+    // Only its owner can back up an imported or restored volume.
+    const handover =
+      id.startsWith(`${stack}_`) && !isTemplate(id)
+        ? `, or hand it over with "swarmctl owner set volume ${id} --stack ${stack}"`
+        : '';
     if (foreign !== undefined)
-      yield `volume ${id} ${belongsTo(foreign)}: ${shareRemedy(id, stack)}`;
+      yield `volume ${id} ${belongsTo(foreign)}: ${shareRemedy(id, stack)}${handover}`;
   }
 }
 

@@ -75,6 +75,18 @@ export function authorizeStackRestore(
   requireOwner(caller, stack, `restore stack ${stack}`);
 }
 
+/** The owner of a free name. A copy under a new name is its restorer's: the admins', or the deployer's stack with that prefix. */
+export function ownerOfRestored(
+  caller: Caller | undefined,
+  backup: StoredBackup,
+  name: string,
+): string {
+  if (name === backup.volume) return backup.stack;
+  if (!caller?.Stacks) return '';
+  const stacks = caller.Stacks.filter((stack) => name.startsWith(`${stack}_`));
+  return stacks.sort((a, b) => b.length - a.length)[0] ?? backup.stack;
+}
+
 /** The caller must own the backup, the name, and every copy that has the name. */
 export function authorizeRestore({ tx, caller }: Actor, backup: StoredBackup, name: string): void {
   requireOwner(caller, backup.stack, `restore a backup of volume ${backup.volume}`);
@@ -84,7 +96,7 @@ export function authorizeRestore({ tx, caller }: Actor, backup: StoredBackup, na
   for (const { nodeId } of tx.find('claim', { volume: name }))
     requireOwner(caller, stackOfCopy(tx, nodeId, name), what);
   if (access) return;
-  const context = { ...scopeOf(tx, caller), name, stack: backup.stack };
+  const context = { ...scopeOf(tx, caller), name, stack: ownerOfRestored(caller, backup, name) };
   // No spec may name a slot volume, but it can get its own backup back.
   const violations =
     name === backup.volume && isSlotVolumeName(name)

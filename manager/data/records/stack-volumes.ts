@@ -16,13 +16,13 @@ import {
   type MountIndex,
   originsOf,
   ownerOfData,
-  sharedWith,
-  templatesOver,
+  usageOf,
 } from '../../model/volumes/access.ts';
 import { disown, restamp, updateClaim } from '../../model/volumes/claims.ts';
 import { endPolicies } from '../../model/volumes/copies/protection.ts';
 import { standbyOf, updateStandby, withReleased } from '../../model/volumes/copies/standby.ts';
 import { copyState } from '../../model/volumes/copy-state.ts';
+import { isStrayCopy } from '../../model/volumes/ownership.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { requireNoTransferOrHold } from '../holds/checks.ts';
 
@@ -125,22 +125,20 @@ function assess(
   if (!access) return undefined;
   if (access.stack !== stack && !index.get(name)?.some((use) => use.stack === stack))
     return undefined;
-  // A template such as `{{.Node.Hostname}}` may name any volume, so it says nothing about this one.
-  const records = [access, ...templatesOver(tx, name).filter(({ id }) => !id.startsWith('{{'))];
-  const uses = records.flatMap(({ id }) => index.get(id) ?? []);
+  const { uses, otherUse } = usageOf(tx, access, stack, index);
   const origins = originsOf(tx, name);
   const copyOwners = access.coversAllCopies ? [] : origins.map((origin) => origin.stack);
   const foreign = [ownerOfData(access, origins), access.stack, ...copyOwners].find(
     (one) => one !== stack,
   );
-  const shared = records.flatMap((one) => sharedWith(one, origins)).filter((one) => one !== stack);
-  const user = uses.find((use) => use.stack !== stack);
+  const isRestored = access.isHandedOver === false || isStrayCopy(tx, access, stack);
   const refusal = [
     foreign !== undefined && `it ${belongsTo(foreign)}`,
-    shared.length > 0 && `it is shared with ${shared.join(', ')}`,
-    user && `${user.stack ? `stack ${user.stack}` : 'a service outside the stack'} mounts it`,
+    otherUse,
+    isRestored && 'it is a restored copy, and no deploy has passed it to the stack',
   ].find((text) => typeof text === 'string');
-  const declarations = uses.length > 0 ? uses.map(({ mount }) => declaredOrigin(mount)) : origins;
+  const creators = access.isHandedOver ? [] : origins;
+  const declarations = uses.length > 0 ? uses.map(({ mount }) => declaredOrigin(mount)) : creators;
   return {
     name,
     copies: tx.find('claim', { volume: name }),

@@ -74,6 +74,27 @@ export function templatesOver(tx: ReadTx, key: string): VolumeAccess[] {
   return tx.find('volumeAccess', { isTemplate: true }).filter(({ id }) => mayOverlap(id, key));
 }
 
+/** The mounts that may name the volume, and why it is not for `stack` alone. */
+export function usageOf(
+  tx: ReadTx,
+  access: VolumeAccess,
+  stack: string,
+  index: MountIndex,
+): { readonly uses: readonly StoredMount[]; readonly otherUse: string | undefined } {
+  // A template such as `{{.Node.Hostname}}` may name any volume, so it says nothing about this one.
+  const records = [
+    access,
+    ...templatesOver(tx, access.id).filter(({ id }) => !id.startsWith('{{')),
+  ];
+  const uses = records.flatMap(({ id }) => index.get(id) ?? []);
+  const origins = originsOf(tx, access.id);
+  const shared = records.flatMap((one) => sharedWith(one, origins)).filter((one) => one !== stack);
+  if (shared.length > 0) return { uses, otherUse: `it is shared with ${shared.join(', ')}` };
+  const other = uses.find((use) => use.stack !== stack);
+  const user = other?.stack ? `stack ${other.stack}` : 'a service outside the stack';
+  return { uses, otherUse: other && `${user} mounts it` };
+}
+
 export function stackMount(
   { stack, mount }: StoredMount,
   confinedTo: readonly string[] = [],
@@ -154,6 +175,10 @@ function fromCopies(tx: ReadTx, id: string): VolumeAccess | undefined {
   const claims = isTemplate(id) ? [] : tx.find('claim', { volume: id });
   if (claims.length === 0) return undefined;
   const stacks = distinct(originsOf(tx, id).map(({ stack }) => stack));
+  // A kept copy has the origin of its volume, whose former owner must not get the new owner's data.
+  const original = tx.get('volumeAccess', claims[0]?.stamp?.kept?.volume ?? '');
+  if (original?.isHandedOver && stacks.some((stack) => stack !== original.stack))
+    return VolumeAccess.fromPartial({ id, coversAllCopies: true });
   if (stacks.length > 0) return VolumeAccess.fromPartial({ id, ...ownerAmong(stacks) });
   // Tasks created these copies without an origin, or have yet to create them.
   const older = claims.filter(({ stamp }) => !stamp?.origin);

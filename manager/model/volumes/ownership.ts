@@ -7,6 +7,7 @@ import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-st
 import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
+import { raiseRequiredLevel, supportsLevel } from '../nodes/cluster-level.ts';
 import { owningStack } from '../owners.ts';
 import {
   accessOf,
@@ -21,6 +22,8 @@ import {
 } from './access.ts';
 import { claimId } from './claims.ts';
 import { mayOverlap, namedMounts } from './named-mounts.ts';
+
+export const HANDOVER_FEATURE_LEVEL = 5;
 
 export interface VolumeOwnership {
   /** A volume's name, or a template of names. */
@@ -90,7 +93,7 @@ export function knownVolumes(tx: ReadTx, index: MountIndex): Set<string> {
   return names;
 }
 
-/** Hands over every copy. Like the next two, it requires feature level 3 on all managers. */
+/** Hands over every copy. Like sharing, it requires feature level 3 on all managers. */
 export function setVolumeOwner(tx: WriteTx, name: string, stack: string | undefined): void {
   const access = requireAccess(tx, name);
   const { mounts } = access.stack === stack ? access : withoutGrants(access, [access.stack]);
@@ -102,7 +105,28 @@ export function setVolumeOwner(tx: WriteTx, name: string, stack: string | undefi
     keptBy,
     coversAllCopies: true,
     undecided: '',
+    isHandedOver: undefined,
   });
+}
+
+/** Records whether `stack down --volumes` may delete data that the stack's tasks did not create. */
+export function setHandedOver(tx: WriteTx, name: string, isHandedOver: boolean): void {
+  if (!supportsLevel(tx, HANDOVER_FEATURE_LEVEL)) return;
+  raiseRequiredLevel(tx, HANDOVER_FEATURE_LEVEL);
+  putAccess(tx, { ...requireAccess(tx, name), isHandedOver });
+}
+
+/** Whether `stack` has the volume only by a label of its backup or archive, as 0.4.0 left those under a new name. */
+export function isStrayCopy(tx: ReadTx, access: VolumeAccess, stack: string): boolean {
+  const { id, mounts, coversAllCopies } = access;
+  if (coversAllCopies || mounts.some((one) => one.stack === stack)) return false;
+  const copies = tx.find('claim', { volume: id });
+  // Of the stacks `a` and `a_b`, the latter has `a_b_c`.
+  const isOwnName = (name: string): boolean =>
+    name.startsWith(`${stack}_`) &&
+    !mounts.some((one) => one.stack.length > stack.length && name.startsWith(`${one.stack}_`));
+  const users = copies.flatMap(({ stamp }) => stamp?.users ?? []).map(({ service }) => service);
+  return copies.some(({ isRestored }) => isRestored) && ![id, ...users].some(isOwnName);
 }
 
 export function shareVolume(tx: WriteTx, name: string, stacks: readonly string[]): void {

@@ -10,7 +10,7 @@ import type {
   TaskObject,
 } from '../../../common/api/docker/objects.ts';
 import type { MigrationRecord } from '../../../common/stacks/migration-record.ts';
-import { ORIGIN_LABEL } from '../../../common/stacks/migration-record.ts';
+import { NAME_LABEL, ORIGIN_LABEL } from '../../../common/stacks/migration-record.ts';
 import { isWithin } from '../../base/platform/paths.ts';
 
 export type StringMap = Readonly<Record<string, string>>;
@@ -29,7 +29,7 @@ export const LABELS = {
   /** On a source mount that gives a restarted service its anonymous volume back. */
   anonymous: 'swarmctl.import.anonymous',
   /** On a copy: the name that the import gave it. */
-  name: 'swarmctl.import.name',
+  name: NAME_LABEL,
   /** On the copy of a host path that no service writes to: `whole`, or `partial` if it omits directories. */
   readOnly: 'swarmctl.import.read-only',
   /** On a final copy: the `stopMark` of each writer. */

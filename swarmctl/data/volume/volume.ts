@@ -97,7 +97,7 @@ export function register(volume: Command, context: Context): void {
     .alias('remove')
     .description('Remove volumes')
     .argument('<volume...>', 'NAME or, on a manager, NODE/NAME')
-    .option('-f, --force', 'do not fail if the volume does not exist')
+    .option('-f, --force', 'do not fail if the volume does not exist, or no manager is reachable')
     .action((names: string[], flags: { force?: boolean }) =>
       forEachName(context, names, async (name) => {
         const api = name.includes('/') ? await context.api.ofCluster() : context.api;

@@ -37,8 +37,8 @@ export async function serveTransfer(
     isStamped: query.get('stamped') === 'true',
     mayShrink: query.get('may-shrink') === 'true',
   };
-  const restore = { ...ref, force: query.get('force') === 'true' };
   const owner = query.get('owner') ?? undefined;
+  const restore = { ...ref, owner, force: query.get('force') === 'true' };
   const { backups } = transfers;
   const closed = new AbortController();
   response.once('close', () => closed.abort(new Error('the manager closed the connection')));

@@ -174,12 +174,12 @@ test('limits hold for scaling and for ports, until an admin removes them', { ski
   await must('operator', 'service scale shop_app=2');
 });
 
-test('a backup records the owner after a handover', { skip }, async () => {
+test("an import is the admins', whichever stack owned the exported volume", { skip }, async () => {
   await must('root', 'volume create --label com.docker.stack.namespace=shop shop_given');
   await converges(() => must('root', 'owner set volume shop_given --stack blog'));
   await must('root', 'volume export shop_given -o given.tar');
   await must('root', 'volume import manager/restored -i given.tar');
   await converges(async () =>
-    assert.match(await must('root', 'owner ls'), /volume +restored +.*blog/),
+    assert.match(await must('root', 'owner ls'), /volume +restored +.*admins/),
   );
 });

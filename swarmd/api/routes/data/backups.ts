@@ -152,9 +152,15 @@ async function listBackups(
   if (!caller && !volume && !stack) kinds.push('cluster');
   const wanted = { target: query.string('target'), volume };
   const { target, backups } = await readRepositories(components, reply, wanted, kinds);
-  return requireManager(components.node).readLocal((tx) =>
+  const manager = requireManager(components.node);
+  // The backups of an external volume, and those from before a handover, name another owner.
+  const covered = new Set(
+    stack ? manager.readLocal((tx) => backupVolumesOf(tx, stack)).Volumes : [],
+  );
+  return manager.readLocal((tx) =>
     backups
-      .filter((one) => (!volume || one.volume === volume) && (!stack || one.stack === stack))
+      .filter((one) => !volume || one.volume === volume)
+      .filter((one) => !stack || one.stack === stack || covered.has(one.volume))
       .filter((one) => !caller || maySeeBackup(tx, caller, one))
       .map(backupConverter(backups, target, clusterOf(tx).id))
       .map((one) => withRecords(tx, one, components.clock.now())),

@@ -2,8 +2,10 @@ import { STACK_LABEL } from '../../../../common/api/stacks/stack.ts';
 import type { Clock } from '../../../../common/async/clock.ts';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { keptName } from '../../../../common/data/backups/kept-name.ts';
+import { NAME_LABEL, ORIGIN_LABEL } from '../../../../common/stacks/migration-record.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import { checkVolumeName } from '../../names.ts';
+import type { VolumeInfo } from '../../volume/types.ts';
 import type { Volumes } from '../../volume/volumes.ts';
 import { hasFiles, install } from '../install.ts';
 import { readProvenance, writeProvenance } from './provenance.ts';
@@ -16,6 +18,8 @@ export interface RestoreRef {
   readonly volume: string;
   /** Allows replacing a volume that has files. */
   readonly force: boolean;
+  /** Of the name: empty for the admins, and undefined if it is free. */
+  readonly owner?: string | undefined;
 }
 
 /** Tar backups of this node's volumes. A restore is staged first, so a bad archive changes nothing. */
@@ -46,7 +50,7 @@ export class VolumeBackups {
   /** With `isStopped`, fails if a container runs with the volume, and keeps others from starting. */
   async backUp(volume: string, isStopped: boolean, io: OperationIo, owner?: string): Promise<void> {
     const { labels: own, mountpoint: dir } = this.#volumes.inspectPlain(volume);
-    // The label gives a restored volume its owner. Only the managers know of a handover.
+    // An import compares the label with the owner of its name. Only the managers know of a handover.
     const { [STACK_LABEL]: labelled, ...others } = own;
     const stack = owner ?? (this.#volumes.stampOf(volume)?.origin?.stack || labelled);
     const labels = stack ? { ...own, [STACK_LABEL]: stack } : others;
@@ -97,7 +101,9 @@ export class VolumeBackups {
       }
       await volumes.whileUnused(volume, async () => {
         await this.#checkReplaceable(ref);
-        const { labels } = volumes.has(volume) ? volumes.inspect(volume) : staged;
+        const labels = volumes.has(volume)
+          ? volumes.inspect(volume).labels
+          : importedLabels(ref, staged.labels);
         await install(volumes, [
           {
             name: volume,
@@ -105,6 +111,7 @@ export class VolumeBackups {
             labels,
             keptAs,
             source: { kind: 'backup', isArchive: true },
+            stack: ref.owner,
           },
         ]);
       });
@@ -128,4 +135,14 @@ export class VolumeBackups {
       hint: 'Use --force to replace its files, which are kept as another volume.',
     });
   }
+}
+
+/** A new volume is the admins', unless its name is already the exporting stack's, or a migration creates it. */
+function importedLabels(
+  { volume, owner }: RestoreRef,
+  labels: VolumeInfo['labels'],
+): VolumeInfo['labels'] {
+  const { [STACK_LABEL]: stack, ...others } = labels;
+  const isMigrated = ORIGIN_LABEL in labels && (labels[NAME_LABEL] ?? volume) === volume;
+  return isMigrated || stack === owner ? labels : others;
 }

@@ -32,7 +32,12 @@ import { unreportedNode } from '../../../../model/volumes/obstacles.ts';
 import { volumeOwnership } from '../../../../model/volumes/ownership.ts';
 import { requireNoRestore } from '../../../../model/volumes/restores.ts';
 import type { ReadTx } from '../../../../store/types.ts';
-import { authorizeRestore, isOwnBackup, maySeeBackup } from '../../../backups/access.ts';
+import {
+  authorizeRestore,
+  isOwnBackup,
+  maySeeBackup,
+  ownerOfRestored,
+} from '../../../backups/access.ts';
 import { NoBackupError } from '../../../backups/other-targets.ts';
 import { commonStack, namesOf } from '../../../backups/records.ts';
 import { requireIdle } from '../../../holds/checks.ts';
@@ -80,7 +85,7 @@ export function planGroup(
       name,
       source: backup.volume,
       backupId: backup.id,
-      stack: currentOwner(tx, name) ?? backup.stack,
+      stack: currentOwner(tx, name) ?? ownerOfRestored(caller, backup, name),
     };
   });
   const planned = BackupRun.fromPartial({

@@ -218,7 +218,7 @@ function omissions(
   return [
     ...warning(`for lack of a complete backup on ${targets.join(' or ')}`, lacking),
     ...warning('because the stack no longer uses them', unused.filter(isOmitted)),
-    ...warning("because the stack's backups skip them", unsupported.filter(isOmitted)),
+    ...warning('because they are not plain volumes of this stack', unsupported.filter(isOmitted)),
   ];
 }
 

@@ -13,7 +13,7 @@ import { copyState } from '../../../../model/volumes/copy-state.ts';
 import { awaitedCopies, isLostData } from '../../../../model/volumes/lost-data.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { chooseTarget } from '../../../backups/operations.ts';
-import { backupVolumesOf } from '../../../backups/stack-volumes.ts';
+import { restoredVolumesOf } from '../../../backups/stack-volumes.ts';
 import { copyOfBackup, restoresPerNode } from './per-node.ts';
 import { mountersOf } from './placement.ts';
 import { currentOwner } from './plan.ts';
@@ -38,8 +38,8 @@ export function stackTargets(
   tx: ReadTx,
   { stack, target, excluded }: StartStackRestoreRequest,
 ): BackupTarget[] {
-  const ofPolicies = backupVolumesOf(tx, stack)
-    .Volumes.filter((volume) => !excluded.includes(volume))
+  const ofPolicies = restoredVolumesOf(tx, stack)
+    .filter((volume) => !excluded.includes(volume))
     .flatMap((volume) => policyTarget(tx, volume) ?? []);
   const names = target || ofPolicies.length === 0 ? [target] : [...new Set(ofPolicies)];
   return names.map((name) => chooseTarget(tx, name));
@@ -55,7 +55,7 @@ export function stackScope(
   stack: string,
   backups: readonly StoredBackup[],
 ): StackScope {
-  const current = backupVolumesOf(tx, stack).Volumes.flatMap((volume): Destination[] =>
+  const current = restoredVolumesOf(tx, stack).flatMap((volume): Destination[] =>
     isPerNodeVolume(tx, volume) || awaitedCopies(tx, volume).length > 0
       ? perNodeCopies(tx, volume).map((copy) => copyDestination(tx, copy))
       : [{ name: volume, volume }],

@@ -18,6 +18,7 @@ import { dataIdsOf, recordProvenance } from '../../../../model/volumes/copies/pr
 import { keepStandbys, replacingHome } from '../../../../model/volumes/copies/replaced-home.ts';
 import { narrow, pinnedUsers, stampOf } from '../../../../model/volumes/copy-state.ts';
 import { isAwaited } from '../../../../model/volumes/lost-data.ts';
+import { setHandedOver } from '../../../../model/volumes/ownership.ts';
 import { claimName } from '../../../../model/volumes/resolve-claim.ts';
 import { isAvailable, mayBeHalfInstalled } from '../../../../model/volumes/restores.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
@@ -162,6 +163,9 @@ export function completeRestore(
     warnings.push(...replacingHome(tx, copy, () => claimCopy(tx, run, volume)));
     overruleUnheardNodes(tx, claimId(run.nodeId, volume.name));
     recordSource(tx, run, volume);
+    // A deployer's copy has a stack only so that the deployer can use it.
+    if (volume.stack && !isInPlace(volume) && !tx.get('volumeAccess', volume.name))
+      setHandedOver(tx, volume.name, false);
     // A home without files to keep may have lost them before its node noticed.
     if (volume.isAtHome && !volume.keptAs)
       keepStandbys(tx, volume.name, tx.get('claim', claimId(run.nodeId, volume.name))?.stamp);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { Caller } from '../../../../../common/api/access/roles.ts';
 import { encodeCaller } from '../../../../../manager/admission/origin.ts';
 import { maySeeBackup, maySeeRun } from '../../../../../manager/data/backups/access.ts';
+import { removableVolume } from '../../../../../manager/data/records/stack-volumes.ts';
 import { setVolumeOwner } from '../../../../../manager/model/volumes/ownership.ts';
 import { BackupRun_Phase as Phase } from '../../../../../proto/gen/swarm/backups.ts';
 import { RequestOrigin } from '../../../../../proto/gen/swarm/origin.ts';
@@ -70,4 +71,18 @@ test('a handover during the listing or the download stops the restore', async (t
     (await bench.restore({ volume: 'shop_db' }))().warnings.join(),
     /shop.*, but volume shop_db .*blog/,
   );
+});
+
+test("a copy under a new name is its restorer's, and does not go with a stack", async (t) => {
+  const bench = await backupBench(t);
+  await bench.addVolume('shop_db', { stack: 'shop' });
+  await bench.backUp('shop_db');
+  const caller = encodeCaller({ ...DEPLOYER, Stacks: ['shop', 'shop_stage'] });
+  await bench.restore({ volume: 'shop_db', newName: 'shop_stage_db' }, { ...ci, caller });
+  await bench.restore({ volume: 'shop_db', newName: 'shop_old' });
+  const remove = (stack: string, name: string) => () =>
+    bench.store.view((tx) => removableVolume(tx, stack, name));
+  assert.throws(remove('shop', 'shop_old'), /does not own it/);
+  assert.throws(remove('shop', 'shop_stage_db'), /does not own it/);
+  assert.throws(remove('shop_stage', 'shop_stage_db'), /no deploy has passed it/);
 });
