@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { slotVolumeName } from '../../../common/data/names.ts';
 import { checkoutOf, noHistory } from '../../compat/checkout.ts';
 import { ProjectDirectory } from '../../support/project-directory.ts';
 import { converges, image, Lab, noLab } from '../lab.ts';
@@ -25,12 +26,12 @@ describe('imported and restored volumes, from 0.4.0 on', {
     return result.stdout;
   }
 
-  function deploy(args: string, volumes: object): Promise<string> {
+  function deploy(args: string, volumes: object, anonymous: string[] = []): Promise<string> {
     const app = {
       image: image('busybox'),
       command: ['sh', '-c', 'touch /db/file && echo had-data; exec sleep 1d'],
       stop_signal: 'SIGKILL',
-      volumes: Object.keys(volumes).map((name) => `${name}:/${name}`),
+      volumes: [...Object.keys(volumes).map((name) => `${name}:/${name}`), ...anonymous],
       deploy: {
         placement: { constraints: ['node.role==worker'] },
         update_config: { monitor: '1s' },
@@ -107,6 +108,15 @@ describe('imported and restored volumes, from 0.4.0 on', {
     await deploy('prod', {});
     await swarmctl('volume rm prod_db', { host: WORKER });
     assert.match(await swarmctl('service logs prod_app'), /had-data/);
+  });
+
+  test('a slot volume can be removed once its slot runs without it', async () => {
+    await deploy('prod', {}, ['/cache']);
+    const remove = `volume rm ${slotVolumeName({ service: 'prod_app', slot: 1 }, '/cache')}`;
+    assert.match(await swarmctl(remove, { host: WORKER, code: 1 }), /by service prod_app/);
+    await deploy('prod', {});
+    await swarmctl(remove, { host: WORKER });
+    await swarmctl('service update --force prod_app');
   });
 
   test("without a manager, a service's data is not removed unasked", async () => {

@@ -7,6 +7,7 @@ import {
   SwarmError,
 } from '../../../../common/base/errors.ts';
 import { truncatedList } from '../../../../common/base/text.ts';
+import { slotVolumeName } from '../../../../common/data/names.ts';
 import { isStale } from '../../../../common/data/volume-stamp.ts';
 import type { VolumeStamp } from '../../../../proto/gen/swarm/volumes.ts';
 import type { SwarmNodeApi } from '../../node-api.ts';
@@ -33,7 +34,8 @@ export async function freeVolume(node: SwarmNodeApi, name: string, force: boolea
       return undefined;
     });
     if (!services) return;
-    if (services.length > 0) throw mounted(node, name, services);
+    const mounting = services.filter((service) => !hasDropped(node, service, name));
+    if (mounting.length > 0) throw mounted(node, name, mounting);
   }
 
   const finished = ofTasks.filter(({ state }) => WITHOUT_PROCESS.includes(state.status));
@@ -43,6 +45,20 @@ export async function freeVolume(node: SwarmNodeApi, name: string, force: boolea
       if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
     });
   }
+}
+
+/** Whether a slot runs without its slot volume. Managers cannot tell, since they do not know the image's volumes. */
+function hasDropped({ engine }: SwarmNodeApi, service: string, volume: string): boolean {
+  const { target, users = [] } = engine.volumes.stampOf(volume) ?? {};
+  const slot = users.find(
+    (user) => target && user.service === service && slotVolumeName(user, target) === volume,
+  )?.slot;
+  if (slot === undefined) return false;
+  const [newest] = engine
+    .list()
+    .filter(({ name, taskId }) => name === `${service}.${slot}.${taskId}`)
+    .sort((a, b) => b.createdAt - a.createdAt);
+  return newest?.state.status === 'running' && !newest.mounts.some(({ name }) => name === volume);
 }
 
 function isServiceData(stamp: VolumeStamp | undefined): boolean {
