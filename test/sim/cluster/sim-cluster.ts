@@ -16,6 +16,7 @@ import { SimGrpc, type Tapped } from '../world/grpc.ts';
 import { SimNetwork } from '../world/network.ts';
 import { Violation, type World } from '../world/world.ts';
 import type { ManagerLife } from './manager-life.ts';
+import { SimKeptCopies } from './sim-kept-copies.ts';
 import { CLUSTER_ID, SimManager } from './sim-manager.ts';
 import { SimRestic } from './sim-restic.ts';
 import { SimStandbys } from './sim-standbys.ts';
@@ -67,6 +68,7 @@ export class SimCluster {
   readonly transfers: SimTransfers;
   readonly restic: SimRestic;
   readonly standbys: SimStandbys;
+  readonly keptCopies: SimKeptCopies;
   readonly receiver: WebhookReceiver;
   readonly acme = new FakeAcme();
   readonly managers: SimManager[] = [];
@@ -89,6 +91,7 @@ export class SimCluster {
     this.receiver = new WebhookReceiver(world);
     this.transfers = new SimTransfers(this.network, this.workers);
     this.restic = new SimRestic(this.network, this.workers);
+    this.keptCopies = new SimKeptCopies(this.network, this.workers);
     this.standbys = new SimStandbys(this.network, this.workers);
     this.raftOracle = new RaftOracle(world);
     this.storeOracle = new StoreOracle(world);
@@ -236,6 +239,7 @@ export class SimCluster {
         transfers: this.transfers,
         restic: this.restic,
         standbys: this.standbys,
+        keptCopies: this.keptCopies,
         receiver: this.receiver,
         acme: this.acme,
         remotes: () => this.addresses(),

@@ -56,7 +56,7 @@ export async function installCopies(
     if (data.length === 0 || (isAncestor && !hasLostMost(sizeOfLog(staged), sizeOfLog(data))))
       continue;
     if (!keptAs) throw conflict(`volume ${name} is not empty`);
-    await keep(disk, keptAs, data, {
+    await keep(disk, { name: keptAs, stack: own?.origin?.stack }, data, {
       volume: name,
       reason: isAncestor ? Reason.EMPTIED : Reason.DIVERGED,
       version: own && dataVersionOf(own),
@@ -94,16 +94,16 @@ export async function keepStandbyCopy(
     cause: KeptCause.STANDBY,
   };
   if (data.length === 0) return;
-  await keep(disk, keptName(name, snapshotId), data, kept);
+  await keep(disk, { name: keptName(name, snapshotId), stack: stamp.origin?.stack }, data, kept);
 }
 
 async function keep(
   disk: FakeVolumes,
-  name: string,
+  { name, stack = '' }: { name: string; stack: string | undefined },
   data: readonly string[],
   kept: KeptCopy,
 ): Promise<void> {
-  await disk.create({ name, isProvisional: true });
+  await disk.create({ name, stack, isProvisional: true });
   disk.contents.set(name, [...data]);
   await disk.stamps.separate(name, kept);
 }

@@ -25,6 +25,7 @@ import { SimProcess } from '../world/sim-process.ts';
 import { SimRpcServer } from '../world/sim-rpc-server.ts';
 import type { World } from '../world/world.ts';
 import { ManagerLife, type OpenedLog } from './manager-life.ts';
+import type { SimKeptCopies } from './sim-kept-copies.ts';
 import type { SimRestic } from './sim-restic.ts';
 import { SimSecurity } from './sim-security.ts';
 import type { SimStandbys } from './sim-standbys.ts';
@@ -54,6 +55,7 @@ export interface SimManagerComponents {
   readonly transfers: SimTransfers;
   readonly restic: SimRestic;
   readonly standbys: SimStandbys;
+  readonly keptCopies: SimKeptCopies;
   readonly receiver: WebhookReceiver;
   readonly acme: FakeAcme;
   /** Where a manager without a log asks to be let in. */
@@ -217,6 +219,7 @@ export class SimManager {
         keys,
         volumeCopier,
         standbyCopier,
+        keptCopies: this.#components.keptCopies.portFor(process),
         backupExecutor,
       },
       {

@@ -105,7 +105,7 @@ export class SimRestic {
 
   async #backUp(
     { engine }: SimWorker,
-    { snapshot, stacks, clusterId, takenAtMs }: BackupJob,
+    { snapshot, stacks, clusterId, takenAtMs, trigger }: BackupJob,
   ): Promise<Backup[]> {
     const taken = await Promise.all(
       snapshot.volumes.map((source) => takeSnapshot(engine.volumes.disk, source, takenAtMs)),
@@ -120,6 +120,7 @@ export class SimRestic {
         volume,
         stack: stacks[volume] ?? '',
         group,
+        trigger,
       };
 
       const backup = {

@@ -3,6 +3,8 @@ import { FEATURE_LEVEL, VERSION } from '../../../common/base/version.ts';
 import { silentLogger } from '../../../common/log/logger.ts';
 import { claimsForwarding, setCaller } from '../../../manager/access/ca/guard/caller.ts';
 import { NodeDescription, NodeRole, type Peer } from '../../../proto/gen/swarm/types.ts';
+import type { SwarmNodeApi } from '../../../swarmd/api/index.ts';
+import { freeVolume } from '../../../swarmd/api/routes/data/free-volume.ts';
 import { Agent } from '../../../worker/agent/agent.ts';
 import type { AgentComponents } from '../../../worker/agent/components.ts';
 import { grpcDial } from '../../../worker/agent/session/grpc-connection.ts';
@@ -127,7 +129,17 @@ export class SimWorker {
     await this.#agent?.flushVolumes();
   }
 
-  /** `volume rm` */
+  /** The first part of `volume rm`: refuses if a service mounts the volume, and removes finished tasks' containers. */
+  freeVolume(name: string): Promise<void> {
+    const node = {
+      engine: this.engine.volumes.api(),
+      mountingServices: async (volume: string) => this.#agent?.mountingServices(volume),
+      systemInfo: () => ({ hostname: this.name }),
+    };
+    return freeVolume(node as unknown as SwarmNodeApi, name, false);
+  }
+
+  /** The rest of `volume rm`, and all of it under a leader of 0.4.0. */
   async removeVolume(name: string): Promise<void> {
     const { disk } = this.engine.volumes;
     await disk.stamps.checkFiles(name);

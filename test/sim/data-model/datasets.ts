@@ -29,10 +29,14 @@ export class Datasets {
     if (origin === '') return undefined;
     const known = this.named(volume).find((data) => data.origin === origin);
     if (known) return known;
-    const isPrepared = !this.requested.has(volume.replace(/\d+/, SLOT_TEMPLATE));
+    const isPrepared = !this.isRequested(volume);
     const flags = { isPrepared, isUsedByTask: false, isGivenUp: false };
     this.all.push({ volume, origin, host, length: 0, ...flags });
     return this.all.at(-1);
+  }
+
+  isRequested(volume: string): boolean {
+    return this.requested.has(volume.replace(/\d+/, SLOT_TEMPLATE));
   }
 
   named(volume: string): Dataset[] {

@@ -54,10 +54,14 @@ export interface Driver {
   services(): Promise<ServiceState[]>;
   /** The volumes that the plan of the last `disaster` restores, or names as lost. */
   recoveryPlan?(): readonly string[];
+  /** The copies that the last `remove-kept` listed for removal. */
+  confirmed?(): readonly Copy[];
   /** A line for each backup or restore that has not ended. */
   unfinishedRuns?(): Promise<string[]>;
   /** The volumes that lack their standby copy for no stated reason. */
   unprotected?(): Promise<string[]>;
+  /** The standby copies that a user gave up, and that reachable nodes still have. */
+  lingering?(): Promise<string[]>;
 }
 
 export function copyOf(

@@ -1,6 +1,7 @@
 import { seededRandom } from '../../support/seeded-random.ts';
+import { CleanupEpisodes } from './cleanup-episodes.ts';
 import { withContainerCommands } from './container-commands.ts';
-import { MishapEpisodes } from './mishap-episodes.ts';
+import { MishapEpisodes, type Script } from './mishap-episodes.ts';
 import {
   HOSTS,
   type HostChoice,
@@ -39,6 +40,9 @@ const SHARE_OF_MISHAPS = 0.45;
 const MANY_WRITERS_EVERY = 3;
 /** The same for commands on the containers of tasks. */
 const COMMANDS_EVERY = 2;
+/** Seeds with these last digits also clean up. */
+const CLEANUP_DIGITS = [2, 5, 7, 8];
+const SHARE_OF_CLEANUPS = 0.4;
 const MEDIA = 'app_media';
 const ORDERS: readonly Order[] = ['stop-first', 'start-first'];
 /** The longest exceeds the time in which a silent node is marked down. */
@@ -105,10 +109,13 @@ class Generator {
     () => this.#restore(MEDIA),
   ];
 
-  readonly #mishaps = new MishapEpisodes({
+  readonly #script: Script = {
     add: (operation, delayMs) => this.#add(operation, delayMs),
     meanwhile: () => this.#meanwhile(),
-    deploy: () => this.#deploy('deploy', this.#file.services),
+    deploy: (changed) => {
+      const others = this.#file.services.filter(({ name }) => name !== changed?.name);
+      this.#deploy('deploy', changed ? [...others, changed] : others);
+    },
     volume: () => this.#volume(),
     stackService: (isFirst) => {
       const services = this.#file.services.filter(({ isCron }) => !isCron);
@@ -116,7 +123,9 @@ class Generator {
     },
     chance: (probability) => this.#chance(probability),
     pick: (from) => this.#pick(from),
-  }).all;
+  };
+  readonly #mishaps = new MishapEpisodes(this.#script).all;
+  readonly #cleanups = new CleanupEpisodes(this.#script).all;
 
   constructor(seed: number) {
     const random = seededRandom(Math.imul(seed, 0x9e3779b1));
@@ -138,6 +147,10 @@ class Generator {
             : enabled,
       ),
     );
+    if (CLEANUP_DIGITS.includes(this.#seed % 10))
+      this.#queue = this.#queue.map((episode) =>
+        this.#chance(SHARE_OF_CLEANUPS) ? this.#pick(this.#cleanups) : episode,
+      );
     return this.#draw(this.#chance(0.1) ? 3 : 1, STEPS, 0.2);
   }
 

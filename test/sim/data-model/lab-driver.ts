@@ -12,7 +12,7 @@ import {
   serviceArguments,
   standaloneArguments,
 } from './lab-specs.ts';
-import { HOSTS, type Operation, STACK } from './steps.ts';
+import { HOSTS, type Operation, retentionOf, STACK } from './steps.ts';
 import { BIND_SOURCE, groupOf } from './workloads.ts';
 
 class Refusal extends Error {}
@@ -145,7 +145,7 @@ export class LabDriver implements Driver {
           'volume',
           'update',
           `--backup=${TARGET}`,
-          `--backup-keep=last=${operation.keep}`,
+          `--backup-keep=${retentionOf(operation.keep)}`,
           operation.volume,
         );
       case 'back-up-volume':
@@ -164,6 +164,7 @@ export class LabDriver implements Driver {
         return this.#manage('stack', operation.kind, '-p', STACK, keyOf(operation.service));
       case 'run':
         return this.#manage('stack', 'run', '-p', STACK, ...oneOffArguments(operation));
+      case 'remove-kept':
       case 'sleep':
       case 'disaster':
         throw new Refusal(SIMULATOR_ONLY);

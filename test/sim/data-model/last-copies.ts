@@ -5,7 +5,10 @@ import { isOfStack, type Operation } from './steps.ts';
 import type { Fail } from './violation.ts';
 import { groupOf } from './workloads.ts';
 
-/** Judges `last copy`: a write that is in any volume, standby copy or backup stays in one, unless a user named it. */
+/**
+ * Judges `last copy`: a write that is in any volume, standby copy or backup stays in one, unless a user named it.
+ * Also judges `kept copy`: a kept volume goes by itself only if another has the same files.
+ */
 export class LastCopies {
   readonly #fail: Fail;
   readonly #emptyings = new Emptyings();
@@ -61,6 +64,13 @@ export class LastCopies {
     }
   }
 
+  /** Their writes are given up in stale copies too, but not in backups or standby copies. */
+  onConfirmed(confirmed: readonly Copy[]): void {
+    const isMeant = (copy: Copy) =>
+      confirmed.some((one) => (isKept(copy) ? isDuplicate(one, copy) : contains(one, copy)));
+    this.#named.push((copy) => copy.kind === 'volume' && isMeant(copy));
+  }
+
   check(copies: readonly Copy[], passedMs: number): void {
     this.#emptyings.onDisks(copies, passedMs);
     for (const old of this.#seen) {
@@ -72,7 +82,19 @@ export class LastCopies {
         `${describeCopy(old)} is gone, and no copy has its ${old.length} writes`,
       );
     }
+    this.#checkKept(copies.filter(isKept));
     this.#seen = copies;
+  }
+
+  #checkKept(kept: readonly Copy[]): void {
+    for (const old of this.#seen.filter(isKept)) {
+      if (
+        kept.some((copy) => isDuplicate(copy, old)) ||
+        this.#named.some((matches) => matches(old))
+      )
+        continue;
+      this.#fail('kept copy', `${describeCopy(old)} is gone, and no kept copy has the same files`);
+    }
   }
 
   #name(wholes: readonly Copy[], matches: (copy: Copy) => boolean): void {
@@ -80,6 +102,14 @@ export class LastCopies {
       wholes.some((whole) => whole.origin === copy.origin && contains(whole, copy));
     this.#named.push((copy) => matches(copy) && isPart(copy));
   }
+}
+
+function isKept({ kind, volume }: Copy): boolean {
+  return kind === 'volume' && volume.includes('.replaced-');
+}
+
+function isDuplicate(a: Copy, b: Copy): boolean {
+  return a.origin === b.origin && a.length === b.length && contains(a, b);
 }
 
 function isSamePlace(a: Copy, b: Copy): boolean {

@@ -1,12 +1,12 @@
-import { HOSTS, type HostChoice, isOfStack, type Operation } from './steps.ts';
+import { HOSTS, type HostChoice, isOfStack, type Operation, type Workload } from './steps.ts';
 
 /** What an episode needs of the generator. */
 export interface Script {
   add(operation: Operation<HostChoice>, delayMs?: number): void;
   /** Draws up to two other episodes. */
   meanwhile(): void;
-  /** Deploys the current file. */
-  deploy(): void;
+  /** Deploys the current file, with `changed` added or in place of its namesake. */
+  deploy(changed?: Workload): void;
   volume(): string;
   /** A service of the stack. The first mounts `app_vol`. */
   stackService(isFirst: boolean): string;
@@ -14,11 +14,11 @@ export interface Script {
   pick<T>(from: readonly T[]): T;
 }
 
-const PREVIOUS = { isPrevious: true } as const;
+export const PREVIOUS = { isPrevious: true } as const;
 /** Long enough for an update of a standby copy. */
-const UPDATE_MS = 4_000;
+export const UPDATE_MS = 4_000;
 /** Long enough for a silent node to be marked down. */
-const DOWN_MS = 6_000;
+export const DOWN_MS = 6_000;
 
 /** Episodes in which a user protects data, has a mishap, and the cluster goes on copying and expiring. */
 export class MishapEpisodes {

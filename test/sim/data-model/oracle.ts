@@ -77,6 +77,21 @@ export class Oracle {
     this.#disasters.onRecovered(named);
   }
 
+  /** A user has confirmed the removal of these kept copies. That never gives up the data that pinned tasks are to use. */
+  onConfirmed(confirmed: readonly Copy[], after: readonly Copy[]): void {
+    this.#lastCopies.onConfirmed(confirmed);
+    for (const data of this.#datasets.all) {
+      if (longest(copiesOf(data, confirmed)) < data.length) continue;
+      const isReplaced = after.some(
+        ({ kind, volume, origin }) =>
+          kind === 'volume' &&
+          volume === data.volume &&
+          forkNumber(origin) > forkNumber(data.origin),
+      );
+      if (isReplaced || this.#datasets.pinned.get(data.volume) !== data) data.isGivenUp = true;
+    }
+  }
+
   /** Recovered managers do not wait for this host: it is not in their state, or a user has removed its node. */
   onUnknownHost(host: string, copies: readonly Copy[]): void {
     this.#identity.hideForks(copies.filter((copy) => copy.host === host && copy.kind === 'volume'));
@@ -122,6 +137,8 @@ export class Oracle {
   /** A copy that remains may be in use, or on a host that is down: the user has given it up all the same. */
   #onDown(after: readonly Copy[]): void {
     for (const data of this.#datasets.all.filter(({ volume }) => isOfStack(volume))) {
+      // The stack's prefix alone does not make a volume the stack's.
+      if (!this.#datasets.isRequested(data.volume)) continue;
       if (!data.isGivenUp && copiesOf(data, after).every(({ kind }) => kind === 'backup'))
         this.#disasters.onDeleted(data.origin);
       this.#datasets.giveUp(data);

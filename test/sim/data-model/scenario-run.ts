@@ -85,6 +85,10 @@ export class ScenarioRun {
       const volumes = (await this.#components.driver.unprotected?.()) ?? [];
       return volumes.map((volume) => `${volume} has no standby copy`).join('; ');
     });
+    await this.#until(async () => {
+      const copies = (await this.#components.driver.lingering?.()) ?? [];
+      return copies.map((copy) => `the standby copy ${copy} was not removed`).join('; ');
+    });
     for (const host of HOSTS) await this.#perform({ kind: 'prune', host });
   }
 
@@ -133,6 +137,7 @@ export class ScenarioRun {
       const after = await driver.copies();
       oracle.onAccepted(operation, before, after);
       if (operation.kind === 'disaster') oracle.onRecoveryPlan(driver.recoveryPlan?.() ?? []);
+      if (operation.kind === 'remove-kept') oracle.onConfirmed(driver.confirmed?.() ?? [], after);
       this.#track(operation);
       for (const host of this.#unawaitedAfter(operation)) oracle.onUnknownHost(host, after);
     }

@@ -1,10 +1,12 @@
 import { conflict, SwarmError } from '../../../common/base/errors.ts';
 import { keptName } from '../../../common/data/backups/kept-name.ts';
+import { settleKeptCopy } from '../../../manager/data/kept/remove-duplicate.ts';
 import { importArchive } from '../../../manager/data/operations/sources/archive.ts';
 import { VolumeStamp_State } from '../../../proto/gen/swarm/volumes.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 import { installCopies } from '../cluster/sim-install.ts';
 import type { SimWorker } from '../cluster/sim-worker.ts';
+import { keptContext } from './sim-cleanup.ts';
 
 interface Archive {
   readonly data: readonly string[];
@@ -44,11 +46,14 @@ export class SimArchives {
       discard: async () => {},
     };
     const claim = () => manager.control.claimRestoredVolume(copy);
-    await importArchive(
+    const context = keptContext(this.#cluster);
+    const { keptAs } = await importArchive(
       { manager, clock, random, upload, claim },
       { ...copy, stops: true },
       new AbortController().signal,
     );
+    // The oracle must learn of the import before the comparison ends.
+    if (keptAs) void settleKeptCopy(context, { ...copy, volume: keptAs });
   }
 
   async #replace(worker: SimWorker, volume: string, { data, labels }: Archive): Promise<string> {

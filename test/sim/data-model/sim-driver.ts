@@ -1,7 +1,7 @@
 import { SwarmError } from '../../../common/base/errors.ts';
 import { inspectHomes } from '../../../manager/index.ts';
 import { withReplicas } from '../../../manager/model/services/autoscale.ts';
-import { nameOf } from '../../../manager/model/specs/specs.ts';
+import { mountsIn, nameOf } from '../../../manager/model/specs/specs.ts';
 import { manyWriterMounts } from '../../../manager/model/volumes/local-volumes.ts';
 import { resolveClaim } from '../../../manager/model/volumes/resolve-claim.ts';
 import { isUnfinished } from '../../../manager/model/volumes/restores.ts';
@@ -27,14 +27,15 @@ import type { SimWorker } from '../cluster/sim-worker.ts';
 import { Violation } from '../world/world.ts';
 import type { BeginAccess, Copy, Driver, ServiceState } from './driver.ts';
 import { SimArchives } from './sim-archives.ts';
+import { checkManualBackups, removeKept } from './sim-cleanup.ts';
 import { SimContainers } from './sim-containers.ts';
 import { SimDisks } from './sim-disks.ts';
 import { checkRestores, requestOnTarget, TARGET } from './sim-restores.ts';
 import { deployRequest, serviceSpec, updateConfig } from './sim-specs.ts';
 import { stackDown } from './sim-stack-down.ts';
-import { unprotectedVolumes } from './sim-standby-checks.ts';
-import { type Operation, STACK } from './steps.ts';
-import { WEB } from './workloads.ts';
+import { lingeringStandbys, unprotectedVolumes } from './sim-standby-checks.ts';
+import { type Operation, STACK, type StackFile } from './steps.ts';
+import { groupOf, WEB } from './workloads.ts';
 
 const TIMEOUT_MS = 120_000;
 const STANDBY_LABELS = { 'swarm.volume.standby': '3s' };
@@ -45,6 +46,8 @@ export class SimDriver implements Driver {
   readonly #containers: SimContainers;
   readonly #disks: SimDisks;
   readonly #archives: SimArchives;
+  readonly #retainedByCount = new Set<string>();
+  #confirmed: readonly Copy[] = [];
   #recoveryPlan: readonly string[] = [];
   #backup: SimBackup | undefined;
 
@@ -54,6 +57,7 @@ export class SimDriver implements Driver {
     this.#disks = new SimDisks(cluster);
     this.#archives = new SimArchives(cluster);
     checkRestores(cluster);
+    checkManualBackups(cluster, this.#retainedByCount);
   }
 
   async perform(operation: Operation): Promise<string | undefined> {
@@ -86,11 +90,15 @@ export class SimDriver implements Driver {
     return this.#recoveryPlan;
   }
 
+  confirmed(): readonly Copy[] {
+    return this.#confirmed;
+  }
+
   async services(): Promise<ServiceState[]> {
     await this.#untilLeader();
     return this.#view((tx) =>
       [...tx.all('service')]
-        .filter(({ oneOff }) => !oneOff)
+        .filter(({ oneOff, spec }) => !oneOff && mountsIn(spec?.task).length > 0)
         .map(({ id, spec }) => ({
           name: spec?.annotations?.name ?? '',
           replicas: spec?.mode?.$case === 'replicated' ? spec.mode.replicated.replicas : 1,
@@ -102,6 +110,11 @@ export class SimDriver implements Driver {
   async unprotected(): Promise<string[]> {
     await this.#untilLeader();
     return this.#view((tx) => unprotectedVolumes(this.#cluster, tx));
+  }
+
+  async lingering(): Promise<string[]> {
+    await this.#untilLeader();
+    return this.#view(lingeringStandbys);
   }
 
   async unfinishedRuns(): Promise<string[]> {
@@ -116,7 +129,7 @@ export class SimDriver implements Driver {
     switch (operation.kind) {
       case 'deploy':
       case 'rename':
-        return control.deployStack(deployRequest(operation.file, operation.prune));
+        return this.#deploy(operation.file, operation.prune);
       case 'rollback':
         return control.rollbackStack(RollbackStackRequest.fromPartial({ name: STACK }));
       case 'remove-stack':
@@ -153,6 +166,9 @@ export class SimDriver implements Driver {
         return this.#promote(operation.volume);
       case 'down':
         return stackDown(this.#cluster);
+      case 'remove-kept':
+        this.#confirmed = await removeKept(this.#cluster);
+        return undefined;
       case 'disaster':
         return this.#recoverCluster();
       case 'stop':
@@ -172,6 +188,9 @@ export class SimDriver implements Driver {
           }),
         );
       case 'backup-policy':
+        if (operation.keep !== 'daily')
+          for (const volume of groupOf(operation.volume)) this.#retainedByCount.add(volume);
+        return requestOnTarget(control, operation);
       case 'back-up-volume':
       case 'restore-volume':
         return requestOnTarget(control, operation);
@@ -223,12 +242,18 @@ export class SimDriver implements Driver {
       case 'prune':
         return worker.pruneVolumes();
       case 'remove-volume':
+        if (operation.checksSpecs) await worker.freeVolume(operation.volume);
         return worker.removeVolume(operation.volume);
       case 'container':
         return this.#containers.command(worker, operation);
       case 'run-container':
         return this.#containers.run(worker, operation.volume);
     }
+  }
+
+  async #deploy(file: StackFile, prune: boolean): Promise<void> {
+    const { warnings } = await this.#control.deployStack(deployRequest(file, prune));
+    for (const warning of warnings) this.#cluster.world.log('user', 'warning', warning);
   }
 
   async #removeOldNodes(): Promise<void> {

@@ -18,7 +18,7 @@ import {
 } from '../../../proto/gen/swarm/backups.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 import { Violation } from '../world/world.ts';
-import type { Operation } from './steps.ts';
+import { type Operation, retentionOf } from './steps.ts';
 
 export const TARGET = BackupTargetSpec.fromPartial({
   annotations: { name: 'nas' },
@@ -38,7 +38,7 @@ export async function requestOnTarget(
   if (kind === 'backup-policy') {
     const labels = {
       'swarm.volume.backup': 'nas',
-      'swarm.volume.backup.keep': `last=${operation.keep}`,
+      'swarm.volume.backup.keep': retentionOf(operation.keep),
     };
     return control.updateVolumePolicies({ volume, labels, remove: [] });
   }

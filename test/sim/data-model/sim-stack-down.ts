@@ -1,8 +1,10 @@
 import { sleep } from '../../../common/async/clock.ts';
 import { isSwarmError, SwarmError } from '../../../common/base/errors.ts';
 import { removableVolume, volumesOfStack } from '../../../manager/index.ts';
+import { standbyOf } from '../../../manager/model/volumes/copies/standby.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 import type { SimWorker } from '../cluster/sim-worker.ts';
+import { Violation } from '../world/world.ts';
 import { STACK } from './steps.ts';
 
 const POLL_MS = 200;
@@ -22,9 +24,7 @@ export async function stackDown(cluster: SimCluster): Promise<void> {
     .view((tx) => finish(volumesOfStack(tx, STACK)))
     .filter(({ refusal, isExternal }) => !refusal && !isExternal)
     .filter(({ name }) => !reachable().some((worker) => hasStandaloneUser(worker, name)));
-  await control.removeStack({ name: STACK }).catch((error) => {
-    if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
-  });
+  await control.removeStack({ name: STACK }).catch(unlessGone);
   const isGone = () => store.view((tx) => tx.find('stack', { name: STACK }).length === 0);
   if (!(await until(isGone)))
     throw new SwarmError('SWM_TIMEOUT', 'the stack is still being removed');
@@ -36,14 +36,23 @@ export async function stackDown(cluster: SimCluster): Promise<void> {
     for (const worker of reachable().filter((one) => copies.some((c) => c.nodeId === one.nodeId))) {
       const { disk } = worker.engine.volumes;
       if (!(await until(() => disk.users(name).length === 0))) isRefused = true;
-      else if (disk.list().some((volume) => volume.name === name)) await worker.removeVolume(name);
+      else if (disk.list().some((volume) => volume.name === name))
+        await worker.removeVolume(name).catch(unlessGone);
     }
     if (isRefused) continue;
-    // A refusal must not hide from the oracle that copies were deleted.
-    await control.releaseStackVolume({ name: STACK, volume: name }).catch((error) => {
+    try {
+      await control.releaseStackVolume({ name: STACK, volume: name });
+      if (store.view((tx) => standbyOf(tx, name)?.copy))
+        throw new Violation(`the standby copy of the deleted volume ${name} can be promoted`);
+    } catch (error) {
+      // A refusal must not hide from the oracle that copies were deleted.
       if (!(error instanceof SwarmError)) throw error;
-    });
+    }
   }
+}
+
+function unlessGone(error: unknown): void {
+  if (!isSwarmError(error, 'SWM_NOT_FOUND')) throw error;
 }
 
 function hasStandaloneUser({ engine }: SimWorker, volume: string): boolean {

@@ -1,6 +1,7 @@
 import { relativesOf } from '../../../manager/data/standby/group.ts';
 import { runningPromotion } from '../../../manager/model/volumes/copies/standby.ts';
-import { homeOf } from '../../../manager/model/volumes/copies/standby-home.ts';
+import { hasReported, homeOf } from '../../../manager/model/volumes/copies/standby-home.ts';
+import { isActive } from '../../../manager/model/volumes/moves.ts';
 import type { ReadTx } from '../../../manager/store/types.ts';
 import type { SimCluster } from '../cluster/sim-cluster.ts';
 
@@ -20,4 +21,15 @@ export function unprotectedVolumes({ workers, standbys }: SimCluster, tx: ReadTx
       return stored?.dataId !== stamp.id || stored.generation !== stamp.generation;
     })
     .map(({ id }) => id);
+}
+
+/** `NODE/VOLUME` of the released standby copies that nothing keeps the leader from removing. */
+export function lingeringStandbys(tx: ReadTx): string[] {
+  return [...tx.all('protection')]
+    .filter(({ id }) => !tx.find('move', { volume: id }).some(isActive))
+    .flatMap(({ id, standby }) =>
+      (standby?.placements ?? [])
+        .filter(({ isReleased, nodeId }) => isReleased && hasReported(tx, nodeId))
+        .map(({ nodeId }) => `${nodeId}/${id}`),
+    );
 }

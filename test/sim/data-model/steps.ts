@@ -45,10 +45,12 @@ export type Operation<Host = string> =
   | { readonly kind: 'failover' | 'backup' | 'recover' }
   /** `stack down --volumes` */
   | { readonly kind: 'down' }
+  /** `volume kept --remove --yes` */
+  | { readonly kind: 'remove-kept' }
   /** Every machine is lost, and `backup recover` builds a cluster from the last `backup` and the repository. */
   | { readonly kind: 'disaster' }
-  /** Backups on request, of which the last `keep` are retained. */
-  | { readonly kind: 'backup-policy'; readonly volume: string; readonly keep: number }
+  /** Backups on request, of which the last `keep` are retained, or one a day. */
+  | { readonly kind: 'backup-policy'; readonly volume: string; readonly keep: number | 'daily' }
   /** `start` also wakes a service. */
   | { readonly kind: 'stop' | 'sleep' | 'start'; readonly service: string }
   /** `stack run`, with the service's own command or another. `job` is unique in a scenario. */
@@ -76,7 +78,14 @@ export type Operation<Host = string> =
   | { readonly kind: 'leave'; readonly host: Host; readonly removesNode: boolean }
   | { readonly kind: 'pause' | 'activate' | 'power-off' | 'power-on' | 'join'; readonly host: Host }
   | { readonly kind: 'prune'; readonly host: Host }
-  | { readonly kind: 'remove-volume' | 'adopt'; readonly host: Host; readonly volume: string }
+  /** Without `checksSpecs`, a simulated node removes the volume as under a leader of 0.4.0. */
+  | {
+      readonly kind: 'remove-volume';
+      readonly host: Host;
+      readonly volume: string;
+      readonly checksSpecs?: true;
+    }
+  | { readonly kind: 'adopt'; readonly host: Host; readonly volume: string }
   /** On each container of a host's tasks that has exited (`finished`), or has not (`current`). */
   | {
       readonly kind: 'container';
@@ -117,6 +126,10 @@ export function isBind({ volume }: Mount): boolean {
 
 export function isOfStack(name: string): boolean {
   return name.startsWith(`${STACK}_`);
+}
+
+export function retentionOf(keep: number | 'daily'): string {
+  return keep === 'daily' ? 'daily=7' : `last=${keep}`;
 }
 
 export function volumeOf({ volume }: Mount, slot: number): string {

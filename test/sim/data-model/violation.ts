@@ -1,4 +1,11 @@
-export type Check = 'lost write' | 'two writers' | 'deleted' | 'last copy' | 'unnamed' | 'stuck';
+export type Check =
+  | 'lost write'
+  | 'two writers'
+  | 'deleted'
+  | 'last copy'
+  | 'kept copy'
+  | 'unnamed'
+  | 'stuck';
 
 export type Fail = (check: Check, message: string) => void;
 

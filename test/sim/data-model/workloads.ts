@@ -7,6 +7,8 @@ export const PG: Workload = { ...DB, name: 'app_pg' };
 /** A second writer that the file asks for. */
 export const SIDECAR: Workload = { ...DB, name: 'app_sidecar' };
 export const FILES: Workload = { name: 'app_files', mounts: [{ volume: 'app_uploads' }] };
+/** `FILES` after its mount is removed. Its finished tasks still hold the volume. */
+export const UNMOUNTED_FILES: Workload = { ...FILES, mounts: [] };
 export const SHARD: Workload = {
   name: 'app_shard',
   mounts: [{ volume: `app_part-${SLOT_TEMPLATE}` }],

@@ -5,6 +5,7 @@ import { originFrom } from '../../../../common/data/volume-origin.ts';
 import { hasRemoteOptions } from '../../../../common/data/volume-policy.ts';
 import { cleanPath, isBindName } from '../../../../common/data/volume-stamp.ts';
 import { silentLogger } from '../../../../common/log/logger.ts';
+import { checkKeptRemoval } from '../../../../worker/engine/data/kept/rules.ts';
 import type { MountPoint, VolumeInfo, VolumesApi } from '../../../../worker/engine/types.ts';
 import type { MountRequest } from '../../../../worker/engine/volume/mounts.ts';
 import { checkActive, type StampEntry } from '../../../../worker/engine/volume/stamp-rules.ts';
@@ -13,7 +14,7 @@ import {
   StampTable,
   type Swap,
 } from '../../../../worker/engine/volume/stamp-table.ts';
-import type { WriterName } from '../../../../worker/engine/volume/types.ts';
+import type { DeleteReason, WriterName } from '../../../../worker/engine/volume/types.ts';
 
 type Containers = () => Iterable<{ readonly id: string; mounts: readonly MountPoint[] }>;
 
@@ -27,6 +28,8 @@ export class FakeVolumes implements VolumesApi {
   stamps: StampTable;
   writeError: Error | undefined;
   readonly #volumes = new Map<string, VolumeInfo>();
+  /** By volume: the end of its `whilePinned`. */
+  readonly #pins = new Map<string, Promise<unknown>>();
   readonly #newTable: () => StampTable;
   readonly #random: Random;
   readonly #containers: Containers;
@@ -56,6 +59,7 @@ export class FakeVolumes implements VolumesApi {
 
   /** A new daemon knows only the stamps that were stored. */
   async reload(): Promise<void> {
+    this.#pins.clear();
     this.stamps = this.#newTable();
     await Promise.all(Array.from(this.stored.keys(), (name) => this.stamps.load(name)));
   }
@@ -149,9 +153,21 @@ export class FakeVolumes implements VolumesApi {
     return volume;
   }
 
-  async remove(name: string, force: boolean): Promise<void> {
+  async whilePinned<T>(name: string, action: () => Promise<T>): Promise<T> {
+    while (this.#pins.has(name)) await this.#pins.get(name);
+    const result = action().finally(() => this.#pins.delete(name));
+    this.#pins.set(
+      name,
+      result.catch(() => undefined),
+    );
+    return result;
+  }
+
+  async remove(name: string, force: boolean, reason: DeleteReason = 'named'): Promise<void> {
+    while (this.#pins.has(name)) await this.#pins.get(name);
     if (!force) this.inspect(name);
     if (this.users(name).length > 0) throw new SwarmError('SWM_CONFLICT', 'volume is in use');
+    if (typeof reason === 'object') checkKeptRemoval(name, this.stamps.get(name), reason);
     this.#volumes.delete(name);
     this.contents.delete(name);
     this.names.delete(name);
