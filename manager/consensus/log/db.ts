@@ -33,6 +33,8 @@ export interface LogDb {
    * and syncs those before it drops anything.
    */
   compact(): Promise<void>;
+  /** Frees the disk space of deleted values, beside other calls. The next write reports a failure. */
+  vacuum?(): Promise<void>;
 }
 
 export type OpenLogDb = (dir: string) => LogDb;
@@ -83,11 +85,10 @@ export function levelLogDb(dir: string): LogDb {
     },
     keys: (range) => db.keys(range ?? OWN_KEYS).all(),
     entries: (range) => db.iterator(range),
+    vacuum: () => compactAll(db),
     async compact() {
       const old = await logFiles(dir);
-      // LevelDB has `compactRange`, but the generic `level` interface does not.
-      const native = db as unknown as { compactRange(start: string, end: string): Promise<void> };
-      await native.compactRange('', OWN_KEYS.lt);
+      await compactAll(db);
       // `compactRange` hides errors. The next write reports them, unless no new log file was created.
       await this.batch([], { sync: true });
       if ((await logFiles(dir)).some((name) => old.includes(name)))
@@ -102,6 +103,12 @@ export async function syncLevelLogs(dir: string): Promise<void> {
     const file = await open(join(dir, name)).catch(ignoreMissing);
     await file?.datasync().finally(() => file.close());
   }
+}
+
+/** LevelDB has `compactRange`, but the generic `level` interface does not. */
+function compactAll(db: Level<string, Buffer>): Promise<void> {
+  const native = db as unknown as { compactRange(start: string, end: string): Promise<void> };
+  return native.compactRange('', OWN_KEYS.lt);
 }
 
 async function logFiles(dir: string): Promise<string[]> {

@@ -65,6 +65,7 @@ export class LogDisk {
   #hardState: HardState | undefined;
   /** Pending `putChunk` writes; these promises never reject. */
   readonly #chunksUnderWay = new Set<Promise<void>>();
+  #vacuuming: Promise<void> | undefined;
 
   constructor(components: LogDiskComponents, init: LogDiskInit) {
     this.dir = init.dir;
@@ -124,6 +125,17 @@ export class LogDisk {
     );
     // Only now: the log stays in use if a full disk refuses the batch.
     this.#packs = this.#packs.slice(dropped.length);
+  }
+
+  /** Frees the disk space of deleted packs and snapshots in the background. */
+  vacuum(): void {
+    this.#vacuuming ??= this.#db
+      .vacuum?.()
+      // The database may have closed meanwhile; the next write reports any other failure.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#vacuuming = undefined;
+      });
   }
 
   /**

@@ -114,6 +114,12 @@ export class ReservedLogDb implements LogDb {
     return this.#lock.run(() => this.#write(() => this.#db.compact()));
   }
 
+  /** Skipped on a nearly full disk, because LevelDB writes new tables before it deletes old ones. */
+  async vacuum(): Promise<void> {
+    const { hasSpace = hasDiskSpace } = this.#components;
+    if ((await hasSpace(this.#dir)) && !this.#full) await this.#db.vacuum?.();
+  }
+
   batch(ops: readonly LogOp[], options: { readonly sync: boolean }): Promise<void> {
     return this.#lock.run(async () => {
       try {

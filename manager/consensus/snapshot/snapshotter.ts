@@ -53,6 +53,11 @@ const LOG_BYTES_MAX = 64 * 1024 * 1024;
 const LOG_BYTES_HARD_MAX = 96 * 1024 * 1024;
 /** Maximum bytes kept for followers beyond the policy. */
 const KEEP_BYTES_MAX = 32 * 1024 * 1024;
+/**
+ * LevelDB compacts only after tens of MiB of writes, so deleted entries would dwarf a state below this
+ * size. The snapshots of a larger one cause compactions by themselves.
+ */
+const VACUUM_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Takes snapshots in the background according to the policy, and compacts the log. */
 export class Snapshotter {
@@ -106,6 +111,7 @@ export class Snapshotter {
     }
     await snapshots.collect(tail.manifest?.id ?? '');
     await this.#init.exclusive(() => disk.compact(tail.firstIndex() - 1));
+    if ((tail.manifest?.bytes ?? 0) + tail.bytes <= VACUUM_BYTES_MAX) disk.vacuum();
   }
 
   async #adopt(manifest: SnapshotManifest): Promise<boolean> {

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, it } from 'node:test';
+import { eventually } from '../../../support/eventually.ts';
 import { TestCluster, type TestManager, until, write } from './harness.ts';
 
 const INIT = { tickMs: 50, snapshotPolicy: { interval: 50, keep: 10 } };
@@ -45,6 +48,22 @@ describe('snapshots', () => {
     const { firstIndex, lastIndex, pendingBytes } = manager.api.stats();
     assert.ok(firstIndex > 290, `the log begins at ${firstIndex}`);
     assert.deepEqual([lastIndex, pendingBytes], [manager.api.appliedIndex, 0]);
+  });
+
+  it('free the disk space of the entries that they replace', async () => {
+    cluster = await TestCluster.create(1, INIT);
+    const manager = await cluster.leader();
+    const bytesOnDisk = () =>
+      readdirSync(manager.dir, { recursive: true, encoding: 'utf8' })
+        .filter((name) => /\.(log|ldb)$/.test(name))
+        .reduce((sum, name) => sum + statSync(join(manager.dir, name)).size, 0);
+    for (let i = 0; i < 20; i++) await write(manager, 'x'.repeat(100_000));
+    assert.ok(bytesOnDisk() > 2_000_000, 'the entries are not on the disk');
+    manager.machine.entries = [];
+    await eventually(async () => {
+      await writeMany(manager, 0, 30);
+      assert.ok(bytesOnDisk() < 1_000_000, 'deleted entries still use the disk');
+    });
   });
 
   it('bring a new member up to date', async () => {
