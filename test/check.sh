@@ -18,6 +18,7 @@ case $name in
   chaos) run test/faults/chaos/main.ts "$@" ;;
   strain) run test/faults/chaos/strain.ts "$@" ;;
   storm) in_lab storm test/faults/storm/main.ts "$@" ;;
+  soak) in_lab soak test/faults/soak/main.ts "$@" ;;
   extremes) run test/faults/extremes/main.ts "$@" ;;
   raft-data) packaging/build.sh raft && run test/unit/raft/conformance/main.ts "$@" ;;
   differential) run test/compat/differential/main.ts "$@" ;;

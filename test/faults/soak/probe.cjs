@@ -1,0 +1,18 @@
+// Preloaded into swarmd of any release: its own heap metric includes garbage, which hides a leak.
+// GET /memory collects the garbage first. GET /heap returns a heap snapshot, to find a leak.
+const v8 = require('node:v8');
+
+delete process.env.NODE_OPTIONS; // Helper processes are not probed.
+
+require('node:http')
+  .createServer((request, response) => {
+    if (request.url === '/heap') {
+      v8.getHeapSnapshot().pipe(response);
+      return;
+    }
+    v8.setFlagsFromString('--expose-gc');
+    require('node:vm').runInNewContext('gc')();
+    response.end(JSON.stringify(process.memoryUsage()));
+  })
+  .listen('/run/swarm/probe.sock')
+  .unref();
