@@ -34,7 +34,7 @@ function gapText({ context, gap, origin, timestamp }: LogMessage): string {
   const texts: Record<GapReason, string> = {
     age: `logs of ${service} from before ${time} have expired by age (task-log-max-age on ${node})`,
     size: `logs of ${service} from before ${time} were deleted for a size or count limit, or for disk space (task-log-* on ${node})`,
-    rotated: `lines of ${task} from before ${time} were rotated away (log options max-size and max-file, or task-log-service-size)`,
+    rotated: `lines of ${task} from before ${time} were rotated away (log options max-size and max-file, task-log-service-size, or low disk space)`,
     driver: `${service} has tasks with the log driver "none", which keeps no logs`,
     unreadable: `${node} could not read all of the log of ${task}`,
     'node-down': `${node} is down, so any logs that it has are missing`,

@@ -75,6 +75,11 @@ export class ContainerLogs {
     return settings && this.#pathsOf(id, settings);
   }
 
+  /** Whether lines still await delivery to a collector. */
+  hasBacklog(id: string): boolean {
+    return (this.#shippers.get(id)?.backlog ?? 0) > 0;
+  }
+
   detailsOf(record: ContainerRecord): Record<string, string> {
     return detailsOf(this.#attributesOf(record));
   }

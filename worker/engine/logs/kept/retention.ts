@@ -26,11 +26,15 @@ export interface Eviction {
   readonly reason: LogExpiry['reason'];
 }
 
+/** The disk space for old logs, which now use `usedBytes`. */
+export function logSpaceOn(stats: FsStats, usedBytes: number): number {
+  const isFull = !hasFreeBlocks(stats) || !hasFreeInodes(stats);
+  return isFull ? 0 : Math.floor((stats.bavail * stats.bsize + usedBytes) * FREE_SHARE);
+}
+
 /** The limits on a disk with `stats`, of which kept logs use `usedBytes`. */
 export function retentionOn(wanted: LogRetention, stats: FsStats, usedBytes: number): LogRetention {
-  const isFull = !hasFreeBlocks(stats) || !hasFreeInodes(stats);
-  const available = isFull ? 0 : Math.floor((stats.bavail * stats.bsize + usedBytes) * FREE_SHARE);
-  const nodeBytes = Math.min(wanted.nodeBytes, available);
+  const nodeBytes = Math.min(wanted.nodeBytes, logSpaceOn(stats, usedBytes));
   return { ...wanted, nodeBytes, serviceBytes: Math.min(wanted.serviceBytes, nodeBytes) };
 }
 
