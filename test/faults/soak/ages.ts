@@ -9,7 +9,7 @@ export const STANDBY_INTERVAL = `${DAY_SECONDS}s`;
 export const BACKUP_RETENTION = { last: 11 } as const;
 
 export const DAEMON_FLAGS: readonly string[] = [
-  '--image-gc-min-age=1s',
+  
   `--task-log-max-age=${7 * DAY_SECONDS}s`,
 ];
 

@@ -11,7 +11,8 @@ require('node:http')
       return;
     }
     v8.setFlagsFromString('--expose-gc');
-    require('node:vm').runInNewContext('gc')();
+    // The second collection finishes freeing the buffers of the first.
+require('node:vm').runInNewContext('gc(); gc()');
     response.end(JSON.stringify(process.memoryUsage()));
   })
   .listen('/run/swarm/probe.sock')
