@@ -44,6 +44,7 @@ import {
   type ContainerLogsComponents,
   type ContainerLogsInit,
 } from './logs/container-logs.ts';
+import { FinishedLogs } from './logs/finished-logs.ts';
 import { KeptLogs } from './logs/kept/kept-logs.ts';
 import type { LogRetention } from './logs/kept/types.ts';
 import { TaskLogs } from './logs/task-logs.ts';
@@ -108,6 +109,8 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     retention: init.logRetention,
   });
   reclaimer.register('kept-logs', () => keptLogs.yieldSpace());
+  const finishedLogs = new FinishedLogs({ ...components, table, logs }, { dir: stateDir });
+  reclaimer.register('kept-logs', () => finishedLogs.trim(0));
   const taskLogs = new TaskLogs({ ...components, table, logs, keptLogs });
   const apiSockets = new ApiSockets(components, { dir: join(runDir, 'api-sockets') });
   const writeGate: WriteGate = new WriteGate({
@@ -119,6 +122,7 @@ export function assemble(components: EngineComponents, init: EngineInit) {
     apiSockets,
     logs,
     keptLogs,
+    finishedLogs,
     taskLogs,
     runtime,
     ociRuntimes,

@@ -1,6 +1,6 @@
-import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
-import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import assert from 'node:assert/strict';
+import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
+import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
 import { Api } from '../../bench/support/api.ts';
 import { type Lab, lines, run } from '../../e2e/lab.ts';
 import type { Hosts } from '../storm/hosts.ts';
@@ -10,14 +10,16 @@ export interface Figure {
   readonly value: number;
   /** The growth in half a year that counts as noise. Without it, the figure only helps a diagnosis. */
   readonly tolerance?: number;
-/** Of a history that a year may not fill: it may grow up to this. */
-readonly limit?: number | undefined;
+  /** Of a history that a year may not fill: it may grow up to this. */
+  readonly limit?: number | undefined;
 }
 
 const MB = 1e6;
 /** The finished records of a kind, and one under way. */
 const RECORD_LIMITS: Readonly<Record<string, number>> = {
-backupRun: BACKUP_RUN_LIMITS.records.max + 1, move: VOLUME_MOVE_LIMITS.records.max + 1 };
+  backupRun: BACKUP_RUN_LIMITS.records.max + 1,
+  move: VOLUME_MOVE_LIMITS.records.max + 1,
+};
 
 /** Shell commands that print a line for each resource of a host, with their tolerances. */
 const COUNTS: readonly (readonly [name: string, command: string, tolerance: number])[] = [
@@ -100,7 +102,8 @@ async function raft(hosts: Hosts): Promise<Figure[]> {
     { name: 'raft: last index', value: gaugeOf(metrics, 'swarm_raft_last_index') },
     ...objects.map(([, kind, count]) => ({
       name: `raft: objects of ${kind}`,
-      value: Number(count), limit: RECORD_LIMITS[kind!],
+      value: Number(count),
+      limit: RECORD_LIMITS[kind!],
       tolerance: 5,
     })),
   ];

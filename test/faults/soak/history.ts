@@ -33,7 +33,9 @@ export class History {
   leaks(): string[] {
     return this.#series()
       .filter(({ values, tolerance }) => tolerance !== undefined && !levelsOff(values, tolerance))
-.filter(({ values, limit = 0 }) => values.some((value) => value > limit || Number.isNaN(value)))
+      .filter(({ values, limit = 0 }) =>
+        values.some((value) => value > limit || Number.isNaN(value)),
+      )
       .map(({ name, values }) => `${name} does not level off: ${values.map(rounded).join(' ')}`);
   }
 

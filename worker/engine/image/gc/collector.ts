@@ -3,6 +3,7 @@ import { Mutex } from '../../../../common/async/semaphore.ts';
 import { TriggerLoop } from '../../../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import type { Reclaimer } from '../../disk/reclaimer.ts';
+import type { FinishedLogs } from '../../logs/finished-logs.ts';
 import type { KeptLogs } from '../../logs/kept/kept-logs.ts';
 import { BuiltImages } from './built-images.ts';
 import { type ImageGcPolicy, usedPercent } from './policy.ts';
@@ -16,6 +17,7 @@ const QUIET_MS = 6 * 3_600_000;
 const PERIODIC_KINDS = ['built-images', 'build-cache', 'pulled-images'] as const;
 
 export interface ImageCollectorComponents extends RemovalComponents {
+  readonly finishedLogs: Pick<FinishedLogs, 'trim'>;
   readonly keptLogs: Pick<KeptLogs, 'trim'>;
   readonly reclaimer: Reclaimer;
 }
@@ -87,11 +89,12 @@ export class ImageCollector {
   }
 
   async collect(): Promise<void> {
-    const { imageUsage, keptLogs, reclaimer, table } = this.#parts;
+    const { finishedLogs, imageUsage, keptLogs, reclaimer, table } = this.#parts;
     const policy = this.#policy;
     if (!policy) return;
     const warn = (error: unknown) => this.#warn(errorMessage(error));
     for (const id of imagesInUse(table)) imageUsage.touch(id);
+    await finishedLogs.trim();
     await keptLogs.trim();
     for (const cache of policy.enabled ? this.#caches : [])
       await cache.expire(policy.cacheMaxAgeMs).catch(warn);
