@@ -21,13 +21,12 @@ const TABLES: readonly string[] = ['endpoints', 'peers', 'wakes'] satisfies Goss
 
 export function sealEntry(keyring: Keyring, row: Omit<Entry, 'sealed'>): Entry {
   const content = GossipRow.encode({ ...row, value: Buffer.from(row.value) }).finish();
-  return { ...row, sealed: keyring.seal('row', content) };
+  return { ...row, sealed: unpooled(keyring.seal('row', content)) };
 }
 
 /** Throws if the entry is malformed. Does not verify the signature. */
 export function openEntry(sealed: Uint8Array): Entry {
-  // Copied, because a slice would keep the whole message in memory.
-  const own = Buffer.from(new Uint8Array(sealed).buffer);
+  const own = unpooled(sealed);
   const row = GossipRow.decode(contentOf(own));
   if (!TABLES.includes(row.table)) throw new Error(`unknown table ${row.table.slice(0, 20)}`);
   if (row.key === '' || row.key.length > KEY_LENGTH_MAX) throw new Error('invalid key length');
@@ -39,4 +38,9 @@ export function openEntry(sealed: Uint8Array): Entry {
 /** Hashes a signed statement by its signature, which changes with any content. */
 export function hashOf(sealed: Buffer): number {
   return sealed.readUInt32LE(0);
+}
+
+/** A copy, because a slice would keep a whole message or a slab of the buffer pool in memory. */
+function unpooled(bytes: Uint8Array): Buffer {
+  return Buffer.from(new Uint8Array(bytes).buffer);
 }
