@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import type { BackupObject } from '../../../common/api/data/backups.ts';
 import { BACKUP_RUN_LIMITS } from '../../../common/limits/backup-runs.ts';
 import { VOLUME_MOVE_LIMITS } from '../../../common/limits/volume-move.ts';
 import { Api } from '../../bench/support/api.ts';
 import { type Lab, lines, run } from '../../e2e/lab.ts';
 import type { Hosts } from '../storm/hosts.ts';
+import { TARGET } from './project.ts';
 
 export interface Figure {
   readonly name: string;
@@ -21,14 +23,14 @@ const RECORD_LIMITS: Readonly<Record<string, number>> = {
   move: VOLUME_MOVE_LIMITS.records.max + 1,
 };
 
-/** Shell commands that print a line for each resource of a host, with their tolerances. */
+/** Shell commands that print a line for each resource of a host. The tolerances allow one more task. */
 const COUNTS: readonly (readonly [name: string, command: string, tolerance: number])[] = [
-  ['file descriptors', 'ls /proc/$(cat /run/swarm/swarmd.pid)/fd', 10],
+  ['file descriptors', 'ls /proc/$(cat /run/swarm/swarmd.pid)/fd', 15],
   ['processes', 'ls -d /proc/[0-9]*', 5],
   ['mounts', 'grep -E " /(run|var/lib/swarm)/" /proc/1/mounts', 5],
   ['namespaces', 'ls /run/netns', 2],
-  ['links', 'in_all ip -o link', 6],
-  ['nftables rules', 'in_all nft -j list ruleset | grep -o \'{"rule":\'', 10],
+  ['links', 'in_all ip -o link', 8],
+  ['nftables rules', 'in_all nft -j list ruleset | grep -o \'{"rule":\'', 70],
   ['files in /run', 'find /run -xdev', 50],
 ];
 const IN_ALL_NAMESPACES =
@@ -43,7 +45,7 @@ export async function sampleFigures(hosts: Hosts, repository: string): Promise<F
   return [
     ...(await Promise.all(lab.hosts.map(ofHost))).flat(),
     ...(await raft(hosts)),
-    { name: 'repository: MB', value: await megabytesOf(repository), tolerance: 10 },
+    ...(await backups(hosts, repository)),
   ];
 }
 
@@ -81,7 +83,8 @@ async function counts(lab: Lab, host: string): Promise<Figure[]> {
 async function disk(lab: Lab, host: string): Promise<Figure[]> {
   const dir = lab.stateFile(host, '');
   const [total, ...parts] = await du(dir, '--block-size=1', '--max-depth=1');
-  const [inodes] = await du(dir, '--inodes', '--summarize');
+  // restic's cache gradually makes 256 directories for each kind of file.
+  const [inodes] = await du(dir, '--inodes', '--exclude=restic', '--summarize');
   return [
     { name: 'inodes', value: inodes!.value, tolerance: 200 },
     { name: 'disk MB', value: total!.value / MB, tolerance: 15 },
@@ -106,6 +109,19 @@ async function raft(hosts: Hosts): Promise<Figure[]> {
       limit: RECORD_LIMITS[kind!],
       tolerance: 5,
     })),
+  ];
+}
+
+/** Each restore leaves a kept backup, which only `backup rm` removes. So the size is not judged. */
+async function backups(hosts: Hosts, repository: string): Promise<Figure[]> {
+  const all = await hosts
+    .api(hosts.lab.manager)
+    .call<BackupObject[]>('GET', `/backups?target=${TARGET}`);
+  const kept = all.filter(({ Kept }) => Kept).length;
+  return [
+    { name: 'repository: MB', value: await megabytesOf(repository) },
+    { name: 'repository: kept backups', value: kept },
+    { name: 'repository: other backups', value: all.length - kept, tolerance: 2 },
   ];
 }
 

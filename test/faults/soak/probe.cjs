@@ -12,8 +12,12 @@ require('node:http')
     }
     v8.setFlagsFromString('--expose-gc');
     // The second collection finishes freeing the buffers of the first.
-require('node:vm').runInNewContext('gc(); gc()');
-    response.end(JSON.stringify(process.memoryUsage()));
+    require('node:vm').runInNewContext('gc(); gc()');
+    const usage = process.memoryUsage();
+    // Compiled code grows for as long as rare paths warm up, and is no leak.
+    const code = v8.getHeapCodeStatistics();
+    usage.heapUsed -= code.code_and_metadata_size + code.bytecode_and_metadata_size;
+    response.end(JSON.stringify(usage));
   })
   .listen('/run/swarm/probe.sock')
   .unref();

@@ -41,7 +41,6 @@ const COMPOSE = {
       configs: ['settings'],
       secrets: ['token'],
       deploy: {
-        // One on each node, so that placement does not move the nodes' figures.
         replicas: 3,
         update_config: UPDATE,
         rollback_config: { ...UPDATE, failure_action: 'pause' },
