@@ -7,6 +7,7 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
     26364026, // a repeated move removed the record that the source's late report needed
   ],
   data: [
+    225, // a failed move discarded its installed copy, although the source had lost the data
     1101340421, // the user did not adopt a volume whose predecessor's removal a recovery had lost
   ],
   releases: [

@@ -14,6 +14,7 @@ import {
   restamp,
   updateClaim,
 } from '../../../../model/volumes/claims.ts';
+import { copyState } from '../../../../model/volumes/copy-state.ts';
 import { transferId } from '../../../../model/volumes/moves.ts';
 import type { ReadTx, WriteTx } from '../../../../store/types.ts';
 import { type Copy, createHold, holdOf, releaseHold } from '../../../holds/holds.ts';
@@ -90,11 +91,24 @@ export function abandonMove(
   move: VolumeMove,
   outcome: Pick<VolumeMove, 'phase' | 'error'>,
 ): void {
+  const needsCleanup = move.phase >= Phase.COPYING && !hasOnlyTargetCopy(tx, move);
   // A copy that may be installed stays held until it is discarded.
-  const mayBeInstalled = move.phase === Phase.INSTALLING;
+  const mayBeInstalled = needsCleanup && move.phase === Phase.INSTALLING;
   const released = mayBeInstalled ? copiesOn(move.fromNodeId, move) : allCopies(move);
   for (const copy of released) releaseHold(tx, copy, move.id);
-  tx.update('move', { ...move, ...outcome, needsCleanup: move.phase >= Phase.COPYING });
+  tx.update('move', { ...move, ...outcome, needsCleanup });
+}
+
+/** The source lost its data after the final pass, so the installed copies stay for a user to adopt. */
+function hasOnlyTargetCopy(tx: ReadTx, move: VolumeMove): boolean {
+  const claimsOn = (nodeId: string) =>
+    move.volumes.map((volume) => tx.get('claim', claimId(nodeId, volume)));
+  return (
+    claimsOn(move.fromNodeId).some((one) => one && copyState(one) === 'missing') &&
+    claimsOn(move.toNodeId).every(
+      (one) => one && one.stamp?.transfer === transferId(move, one.volume),
+    )
+  );
 }
 
 export function finishCleanup(tx: WriteTx, move: VolumeMove): void {

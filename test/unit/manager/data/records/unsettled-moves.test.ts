@@ -21,6 +21,13 @@ async function finalPass(t: TestContext, step: 'final' | 'install' = 'final') {
   const { id } = (await bench.move())();
   return Object.assign(bench, {
     cancel: () => bench.settled(bench.control.cancelVolumeMove({ moveId: id })),
+    reportInstall: () =>
+      bench.report('b', {
+        ...USED_BY_DB,
+        generation: 2,
+        state: State.INCOMING,
+        transfer: `${id}-0`,
+      }),
     reportSeal: () =>
       bench.report('a', { ...USED_BY_DB, state: State.OUTGOING, transfer: `${id}-0` }),
   });
@@ -87,4 +94,20 @@ test('a source that a late final pass seals again is sent the change again', asy
   const report = ReportVolumesRequest.fromPartial({ volumes: [{ name: 'data', stamp }] });
   await bench.settled(recordReport(bench, session, report));
   assert.deepEqual([...session.dirtyClaims], ['a/data']);
+});
+
+test('the installed copy of a source that has lost its data stays, and can be adopted', async (t) => {
+  const bench = await finalPass(t, 'install');
+  bench.steps.discard = hangs;
+  await bench.reportSeal();
+  await bench.reportInstall();
+  await bench.send('a', { volumes: [{ name: 'data' }] });
+  await bench.cancel();
+  assert.ok(bench.store.view((tx) => [...tx.all('move')].every((move) => !move.needsCleanup)));
+  await bench.adopt('b');
+  await bench.report('b', {
+    ...USED_BY_DB,
+    ...bench.store.view((tx) => tx.get('claim', 'b/data')?.desiredStamp),
+  });
+  assert.deepEqual(bench.running(), ['db.1@b']);
 });
