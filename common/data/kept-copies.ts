@@ -47,7 +47,11 @@ export interface KeptCopyNode {
   remove(ref: KeptRef, reason: KeptRemoval): Promise<void>;
 }
 
-export type KeptCopyPort = (nodeId: string, signal: AbortSignal) => KeptCopyNode;
+export type KeptCopyPort = (
+  nodeId: string,
+  signal: AbortSignal,
+  onHeartbeat?: () => void,
+) => KeptCopyNode;
 
 /** The volume whose replaced files a copy has. Once a task has used it, it is a volume of its own. */
 export function keptCopyOf(stamp: VolumeStamp | undefined): string | undefined {

@@ -1,13 +1,14 @@
 import type { Clock } from '../../../common/async/clock.ts';
 import { deadline } from '../../../common/async/deadline.ts';
+import { SwarmError } from '../../../common/base/errors.ts';
 import type { KeptCopyNode, KeptCopyPort } from '../../../common/data/kept-copies.ts';
 import type { ReadTx } from '../../store/types.ts';
 import { requirePort } from '../node-calls.ts';
 
-/** For a call that visits a copy's files without reading them. */
-export const WALK_TIMEOUT_MS = 30_000;
-/** For a call that reads or deletes them. */
-export const FILES_TIMEOUT_MS = 3_600_000;
+/** A working node sends heartbeats, and a copy with millions of files takes minutes to walk. */
+const IDLE_TIMEOUT_MS = 30_000;
+/** Heartbeats continue while a node's disk hangs. */
+const CALL_TIMEOUT_MS = 3_600_000;
 
 export interface KeptContext {
   /** Must fail on a manager that is cut off, whose records may be outdated. */
@@ -20,13 +21,21 @@ export interface KeptContext {
 export async function onNode<T>(
   { clock, keptCopies, signal }: KeptContext,
   nodeId: string,
-  timeoutMs: number,
   call: (node: KeptCopyNode) => Promise<T>,
 ): Promise<T> {
-  const limit = deadline(clock, timeoutMs, signal);
+  const idle = new AbortController();
+  const onIdle = () =>
+    idle.abort(new SwarmError('SWM_TIMEOUT', `no heartbeat for ${IDLE_TIMEOUT_MS / 1_000} s`));
+  let timer = clock.setTimer(IDLE_TIMEOUT_MS, onIdle);
+  const onHeartbeat = (): void => {
+    timer.cancel();
+    timer = clock.setTimer(IDLE_TIMEOUT_MS, onIdle);
+  };
+  const limit = deadline(clock, CALL_TIMEOUT_MS, signal, idle.signal);
   try {
-    return await call(requirePort(keptCopies)(nodeId, limit.signal));
+    return await call(requirePort(keptCopies)(nodeId, limit.signal, onHeartbeat));
   } finally {
+    timer.cancel();
     limit.cancel();
   }
 }

@@ -12,7 +12,7 @@ import {
 import { claimId } from '../../model/volumes/claims.ts';
 import type { ReadTx, StoreChange, WriteTx } from '../../store/types.ts';
 import type { KeptContext } from './context.ts';
-import { comparableCopies, isUnannounced, originalsFor } from './duplicates.ts';
+import { originalsFor, unannouncedCopies } from './duplicates.ts';
 import { removeIfDuplicate } from './remove-duplicate.ts';
 
 export interface DuplicateRemoverComponents extends ControllerComponents {
@@ -55,9 +55,7 @@ export class DuplicateRemover implements Controller {
   async #settleVolume(context: KeptContext, volume: string): Promise<void> {
     const { store, logger, keptCopies } = this.#components;
     if (!keptCopies) return;
-    for (const { claim } of store
-      .view((tx) => comparableCopies(tx, volume))
-      .filter(isUnannounced)) {
+    for (const { claim } of store.view((tx) => unannouncedCopies(tx, volume))) {
       const ids = store.view((tx) => originalsFor(tx, claim.id)).map(({ id }) => id);
       if (ids.every((id) => this.#compared.get(claim)?.includes(id))) continue;
       const original = await removeIfDuplicate(context, claim.id);

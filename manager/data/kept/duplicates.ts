@@ -7,18 +7,27 @@ import { supportsLevel } from '../../model/nodes/cluster-level.ts';
 import { keptVolumesOf } from '../../model/volumes/copies/lineage.ts';
 import { copyOwnership } from '../../model/volumes/ownership.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { copyProblem, type KeptRecord, keptRecord } from './inventory.ts';
+import { copyProblem, type KeptRecord, keptMounts, keptRecord } from './inventory.ts';
 
 /** Whether no command has printed the copy's name, and no finding advises importing it. */
-export function isUnannounced({ stamp }: KeptRecord): boolean {
+function isUnannounced({ stamp }: KeptRecord): boolean {
   return stamp.kept?.cause === KeptCause.STANDBY && stamp.kept.reason !== Reason.EMPTIED;
 }
 
-/** The unused volumes `NAME.replaced-ID` of `volume` on nodes that are up, in the order in which they stay. */
-export function comparableCopies(tx: ReadTx, volume: string): KeptRecord[] {
+/** The copies of `volume` that may go in the background. Cheap, since every change of a node asks for them. */
+export function unannouncedCopies(tx: ReadTx, volume: string): KeptRecord[] {
   return keptVolumesOf(tx, volume)
     .flatMap((claim) => keptRecord(tx, claim) ?? [])
-    .filter((record) => keptCopyOf(record.stamp) && !copyProblem(tx, record))
+    .filter(isUnannounced)
+    .sort(byPrecedence);
+}
+
+/** The unused volumes `NAME.replaced-ID` of `volume` on nodes that are up, in the order in which they stay. */
+function comparableCopies(tx: ReadTx, volume: string): KeptRecord[] {
+  const mounts = keptMounts(tx);
+  return keptVolumesOf(tx, volume)
+    .flatMap((claim) => keptRecord(tx, claim) ?? [])
+    .filter((record) => keptCopyOf(record.stamp) && !copyProblem(tx, record, mounts))
     .sort(byPrecedence);
 }
 

@@ -16,6 +16,7 @@ import {
   VolumeStamp_State as State,
 } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
+import { nameOf } from '../../model/specs/specs.ts';
 import { claimId } from '../../model/volumes/claims.ts';
 import {
   hasOwnWrites,
@@ -29,6 +30,8 @@ import { isActive } from '../../model/volumes/moves.ts';
 import { mayOverlap, namedMounts } from '../../model/volumes/named-mounts.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
+
+const OVERRIDE = 'To remove it anyway, an admin runs:';
 
 /** A stale copy, or a volume `NAME.replaced-ID`. */
 export interface KeptRecord extends KeptRef {
@@ -80,25 +83,45 @@ export function nodeProblem(tx: ReadTx, nodeId: string): string | undefined {
   return undefined;
 }
 
+export type KeptMounts = readonly { readonly key: string; readonly service: string }[];
+
+/** The mounts that may name a replaced copy. Visits all services, so call it once for all copies. */
+export function keptMounts(tx: ReadTx): KeptMounts {
+  // A template such as `db-{{.Task.Slot}}` overlaps the names of its volumes' kept copies, but never yields one.
+  return [...tx.all('service')].flatMap(({ spec }) =>
+    namedMounts(spec)
+      .filter(({ key }) => key.includes('.replaced-'))
+      .map(({ key }) => ({ key, service: nameOf(spec) })),
+  );
+}
+
 /** Why the copy itself is not at the cluster's disposal. */
-export function copyProblem(tx: ReadTx, { claim, name, stamp }: KeptRecord): string | undefined {
+export function copyProblem(
+  tx: ReadTx,
+  { claim, name, stamp }: KeptRecord,
+  mounts: KeptMounts,
+): string | undefined {
   const problem = nodeProblem(tx, claim.nodeId);
   if (problem) return problem;
   if (claim.desiredStamp || isBusy(tx, claim)) return 'an operation on it is under way';
   if (isStale(stamp)) return undefined;
-  // A template such as `db-{{.Task.Slot}}` overlaps the names of its volumes' kept copies, but never yields one.
-  const mounter = [...tx.all('service')].find(({ spec }) =>
-    namedMounts(spec).some(({ key }) => key.includes('.replaced-') && mayOverlap(key, name)),
-  );
-  if (mounter) return `service ${mounter.spec?.annotations?.name} mounts it`;
-  if (!keptCopyOf(stamp) || claim.owners.length > 0) return 'a service has used it';
-  return tx.get('protection', name) && 'it has a standby or backup policy';
+  const mount = mounts.find(({ key }) => mayOverlap(key, name));
+  if (mount) return `service ${mount.service} mounts it`;
+  if (!keptCopyOf(stamp) || claim.owners.length > 0)
+    return withOverride(tx, claim, 'a service has used it');
+  return tx.get('protection', name) && withOverride(tx, claim, 'it has a standby or backup policy');
+}
+
+/** Adds the command that removes the copy, for a reason that does not end by itself. */
+export function withOverride(tx: ReadTx, claim: VolumeClaim, reason: string): string {
+  return `${reason}. ${OVERRIDE} swarmctl volume rm ${claimName(tx, claim)}`;
 }
 
 /** Why the copy may be needed to get its volume back. */
 export function liveProblem(tx: ReadTx, record: KeptRecord): string | undefined {
   const live = liveCopyOf(tx, record);
-  if (!live?.stamp) return `volume ${record.volume} has no live copy`;
+  if (!live?.stamp)
+    return withOverride(tx, record.claim, `volume ${record.volume} has no live copy`);
   const name = `the live copy ${claimName(tx, live)}`;
   const problem = nodeProblem(tx, live.nodeId);
   if (problem) return `${name} cannot be checked: ${problem}`;
@@ -125,7 +148,6 @@ export function describeKept(tx: ReadTx, record: KeptRecord, sinceMs?: number): 
     KeptAt: (keptAt.find((time) => time.getTime() >= 0) ?? new Date(0)).toISOString(),
     MayHaveUniqueWrites:
       !live || !isStale(stamp) || hasOwnWrites({ ...claim, isReleased: false }, live),
-    Spared: copyProblem(tx, record) ?? liveProblem(tx, record),
   };
 }
 
@@ -133,7 +155,12 @@ export function describeKept(tx: ReadTx, record: KeptRecord, sinceMs?: number): 
 export function orphanedStandbys(tx: ReadTx): KeptCopyObject[] {
   return [...tx.all('protection')].flatMap(({ id, standby }) => {
     const copy = standby?.copy;
-    if (!copy || homeCopies(tx, id).some(({ nodeId }) => tx.get('node', nodeId))) return [];
+    const homes = homeCopies(tx, id);
+    if (!copy || homes.some(({ nodeId }) => tx.get('node', nodeId))) return [];
+    const commands = [
+      ...homes.map((home) => `swarmctl volume release ${claimName(tx, home)}`),
+      `swarmctl volume update --no-standby ${id}`,
+    ];
     return {
       ID: idOf(copy.nodeId, id),
       Name: id,
@@ -143,7 +170,7 @@ export function orphanedStandbys(tx: ReadTx): KeptCopyObject[] {
       KeptAt: (copy.takenAt ?? new Date(0)).toISOString(),
       Size: copy.bytes,
       MayHaveUniqueWrites: true,
-      Spared: `it is the standby copy of a lost volume: see "swarmctl why"`,
+      Spared: `it is the standby copy of a lost volume. ${OVERRIDE} ${commands.join(' && ')}`,
     };
   });
 }

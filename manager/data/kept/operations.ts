@@ -12,16 +12,21 @@ import { nodeName } from '../../model/nodes/node-name.ts';
 import { mayShrink } from '../../model/volumes/copies/lineage.ts';
 import { copyOwnership, volumeOwnership } from '../../model/volumes/ownership.ts';
 import type { ReadTx } from '../../store/types.ts';
-import { FILES_TIMEOUT_MS, type KeptContext, onNode, WALK_TIMEOUT_MS } from './context.ts';
+import { type KeptContext, onNode } from './context.ts';
 import {
+  copyProblem,
   describeKept,
+  type KeptMounts,
   type KeptRecord,
+  keptMounts,
   keptRecord,
   keptRecords,
   liveCopyOf,
+  liveProblem,
   nodeProblem,
   orphanedStandbys,
   refOf,
+  withOverride,
 } from './inventory.ts';
 
 type Select = (copy: KeptCopyObject, tx: ReadTx) => boolean;
@@ -52,7 +57,7 @@ export async function listKeptCopies(
   const measured = await measure(context, records);
   return context.read((tx) => ({
     Copies: [
-      ...records.flatMap((record) => assess(tx, record, measured) ?? []),
+      ...assessAll(tx, records, measured),
       ...orphanedStandbys(tx).filter((copy) => select(copy, tx)),
     ],
     Warnings: [...tx.all('node')].flatMap(({ id }) => {
@@ -74,12 +79,10 @@ export async function removeKeptCopy(
     keptRecords(tx).find((one) => one.id === id && select(describeKept(tx, one), tx)),
   );
   const measured = await measure(context, record ? [record] : []);
-  const copy = record && (await context.read((tx) => assess(tx, record, measured)));
+  const copy = record && (await context.read((tx) => assess(tx, record, measured, keptMounts(tx))));
   if (!copy) throw new SwarmError('SWM_NOT_FOUND', 'the copy is gone, or is no longer a kept copy');
   if (copy.Spared) throw failedPrecondition(copy.Spared);
-  await onNode(context, copy.Node.ID, FILES_TIMEOUT_MS, (node) =>
-    node.remove(refOf(record), { kind: 'confirmed' }),
-  );
+  await onNode(context, copy.Node.ID, (node) => node.remove(refOf(record), { kind: 'confirmed' }));
   return copy;
 }
 
@@ -96,10 +99,7 @@ async function measure(
   const measured: Measurements = { facts: new Map(), errors: new Map() };
   const measureAll = async (own: readonly VolumeClaim[]): Promise<void> => {
     for (const { id, nodeId, volume } of new Set(own))
-      measured.facts.set(
-        id,
-        await onNode(context, nodeId, WALK_TIMEOUT_MS, (node) => node.measure(volume)),
-      );
+      measured.facts.set(id, await onNode(context, nodeId, (node) => node.measure(volume)));
   };
   await Promise.all(
     Array.from(
@@ -111,15 +111,29 @@ async function measure(
   return measured;
 }
 
+function assessAll(
+  tx: ReadTx,
+  records: readonly KeptRecord[],
+  measured: Measurements,
+): KeptCopyObject[] {
+  const mounts = keptMounts(tx);
+  return records.flatMap((record) => assess(tx, record, measured, mounts) ?? []);
+}
+
 /** Undefined if the copy has gone or changed meanwhile. */
 function assess(
   tx: ReadTx,
   { id, claim }: KeptRecord,
   { facts }: Measurements,
+  mounts: KeptMounts,
 ): KeptCopyObject | undefined {
   const [record, own] = [keptRecord(tx, tx.get('claim', claim.id)), facts.get(claim.id)];
   if (record?.id !== id || own === null) return undefined;
-  const copy = { ...describeKept(tx, record, own?.sinceMs), Size: own && safeCount(own.bytes) };
+  const copy = {
+    ...describeKept(tx, record, own?.sinceMs),
+    Size: own && safeCount(own.bytes),
+    Spared: copyProblem(tx, record, mounts) ?? liveProblem(tx, record),
+  };
   const live = facts.get(liveCopyOf(tx, record)?.id ?? '');
   const spared = (reason: string): KeptCopyObject => ({ ...copy, Spared: copy.Spared ?? reason });
   if (!own) return spared(`node ${copy.Node.Name} is unreachable`);
@@ -131,7 +145,7 @@ function assess(
   // Without a policy no alert notices a loss, and the list must not call the fuller copy redundant.
   const isUnwatched = !copy.MayHaveUniqueWrites && !tx.get('protection', record.volume);
   const fuller = isUnwatched
-    ? spared(`the live copy ${copy.Live} has less than half its size`)
+    ? spared(withOverride(tx, claim, `the live copy ${copy.Live} has less than half its size`))
     : copy;
   return { ...fuller, MayHaveUniqueWrites: true };
 }

@@ -4,7 +4,7 @@ import { conflict, isSwarmError } from '../../../common/base/errors.ts';
 import type { KeptScan } from '../../../common/data/kept-copies.ts';
 import { claimId } from '../../model/volumes/claims.ts';
 import type { Copy } from '../holds/holds.ts';
-import { FILES_TIMEOUT_MS, type KeptContext, onNode, WALK_TIMEOUT_MS } from './context.ts';
+import { type KeptContext, onNode } from './context.ts';
 import { originalsFor } from './duplicates.ts';
 import { type KeptRecord, keptRecord, refOf } from './inventory.ts';
 
@@ -57,11 +57,10 @@ async function removeWhilePinned(
   const own = await scan(context, copy, false);
   const { nodeId } = original.claim;
   const pinId = `${copy.id}/${own?.scannedAtMs}`;
-  const pinned = await onNode(context, nodeId, WALK_TIMEOUT_MS, (node) =>
+  const pinned = await onNode(context, nodeId, (node) =>
     node.pin(refOf(original), pinId, copy.stamp.kept?.keptAtMs ?? 0),
   );
-  const unpin = () =>
-    onNode(context, nodeId, WALK_TIMEOUT_MS, (node) => node.unpin(pinId)).catch(() => undefined);
+  const unpin = () => onNode(context, nodeId, (node) => node.unpin(pinId)).catch(() => undefined);
   try {
     const originals = await context.read((tx) => originalsFor(tx, copy.claim.id));
     if (
@@ -75,7 +74,7 @@ async function removeWhilePinned(
     await unpin();
     throw error;
   }
-  await onNode(context, copy.claim.nodeId, FILES_TIMEOUT_MS, (node) =>
+  await onNode(context, copy.claim.nodeId, (node) =>
     node.remove(refOf(copy), { kind: 'duplicate', own, original: pinned }),
   ).catch(async (error) => {
     // Unless the node has refused it, the request may yet arrive, so the pin runs out by itself.
@@ -91,8 +90,7 @@ function scan(
   record: KeptRecord,
   withContent: boolean,
 ): Promise<KeptScan | undefined> {
-  const timeoutMs = withContent ? FILES_TIMEOUT_MS : WALK_TIMEOUT_MS;
-  return onNode(context, record.claim.nodeId, timeoutMs, (node) =>
+  return onNode(context, record.claim.nodeId, (node) =>
     node.scan(refOf(record), withContent),
   ).catch((error) => {
     if (isSwarmError(error, 'SWM_CONFLICT')) return undefined;

@@ -66,10 +66,6 @@ async function remove(
     context.err.write(`Not removing ${fullName(copy)}: ${reason}\n`);
   for (const copy of copies) if (copy.Spared) spare(copy, copy.Spared);
   const chosen = copies.filter(({ Spared }) => !Spared);
-  if (chosen.length < copies.length)
-    context.err.write(
-      'To remove such a copy anyway, an admin runs: swarmctl volume rm NODE/NAME\n',
-    );
   if (chosen.length === 0) return print(context, 'No kept copies to remove.');
   if (!yes) {
     if (!context.input.isTTY)

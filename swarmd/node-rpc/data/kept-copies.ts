@@ -4,10 +4,14 @@ import type { KeptRequest } from '../server/kept.ts';
 import { type NodeAccess, readJob, withNodeSession } from './node-session.ts';
 
 export function keptCopyPort(nodes: NodeAccess): KeptCopyPort {
-  return (nodeId, signal) => {
+  return (nodeId, signal, onHeartbeat) => {
     const job = <T>(request: KeptRequest): Promise<T> =>
       withNodeSession(nodes, signal, async (call) =>
-        readJob<T>(await call(nodeId, KEPT_PATH, JSON.stringify(request)), nodes.nodeName(nodeId)),
+        readJob<T>(
+          await call(nodeId, KEPT_PATH, JSON.stringify(request)),
+          nodes.nodeName(nodeId),
+          onHeartbeat,
+        ),
       );
     return {
       measure: (...args) => job({ step: 'measure', args }),

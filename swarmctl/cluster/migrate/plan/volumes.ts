@@ -199,7 +199,7 @@ function planCopy(
   const to = locate(target, used.nodeId, used.Name);
   if (sharers.some((one) => isWriting(one) && ['live', 'idle'].includes(one.workload.state)))
     blockers.add(
-      `volume ${to.text} has been used here, and the source may have newer data. To discard the copy here: swarmctl volume rm ${to.text}`,
+      `volume ${to.text} has been used here, and the source may have newer data. To discard the copy here${user ? `, remove service ${user.Spec.Name}, and then` : ''}: swarmctl volume rm ${to.text}`,
     );
   // A deploy may have used an outdated copy, or the empty one that 0.4.0 left when interrupted.
   else if (

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Caller } from '../../../../../common/api/access/roles.ts';
-import type { KeptCopyNode } from '../../../../../common/data/kept-copies.ts';
+import { unlessAborted } from '../../../../../common/async/abort.ts';
+import { heartbeat } from '../../../../../common/data/backups/heartbeat.ts';
+import type { KeptCopyNode, KeptCopyPort } from '../../../../../common/data/kept-copies.ts';
 import type { KeptContext } from '../../../../../manager/data/kept/context.ts';
 import { originalsFor } from '../../../../../manager/data/kept/duplicates.ts';
 import {
@@ -121,4 +123,36 @@ test("a node's removal tells a replaced copy from the live one", async (t) => {
     bench.store.view((tx) => lastCopyWarnings(tx, 'b')).join(),
     /a replaced copy of volume data \(the live copy is on a\)/,
   );
+});
+
+test('a slow measurement times out only if its node is silent', async (t) => {
+  const { bench, context, keep } = await keptBench(t);
+  await keep('b', '1', {});
+  const listWith = async (silentNode: string) => {
+    const keptCopies: KeptCopyPort = (nodeId, signal, onHeartbeat) => ({
+      ...context.keptCopies!(nodeId, signal, onHeartbeat),
+      async measure() {
+        const { stop } = heartbeat(bench.clock, 'transfer', () => onHeartbeat?.());
+        if (nodeId === silentNode) stop();
+        const walk = new Promise<void>((resolve) => bench.clock.setTimer(100_000, resolve));
+        await unlessAborted(walk, signal).finally(stop);
+        return { bytes: 10, sinceMs: 0, hasContainers: false };
+      },
+    });
+    const list = listKeptCopies({ ...context, keptCopies });
+    await bench.run();
+    await bench.run(100_000);
+    return (await list).Copies.map(({ Spared }) => Spared);
+  };
+  assert.deepEqual(await listWith(''), [undefined]);
+  assert.deepEqual(await listWith('b'), ['node b is unreachable']);
+});
+
+test('the copy of a deleted volume names the command that removes it', async (t) => {
+  const { bench, first, keep } = await keptBench(t);
+  await keep('b', '1', {});
+  await bench.send('a', { removed: ['data'] });
+  assert.match((await first()).Spared ?? '', /no live copy.*volume rm b\/data.replaced-1$/);
+  await bench.down('b');
+  assert.equal((await first()).Spared, 'node b is unreachable');
 });
