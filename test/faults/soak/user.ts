@@ -82,7 +82,14 @@ export class User {
       return run.Volumes[0]?.BackupID;
     });
     await this.#writeData(0);
-    await this.#swarmctl(`backup restore ${VOLUME} --backup ${backup} --yes`);
+    const args = `backup restore ${VOLUME} --backup ${backup} --yes`.split(' ');
+    const restored = await converges(async () => {
+      const result = await this.#lab.trySwarmctl(this.#lab.manager, ...args);
+      // An expiry refuses restores, and takes much of a compressed day.
+      assert.doesNotMatch(result.stderr, /old backups .* are being removed/);
+      return result;
+    });
+    mustSucceed(restored, args);
     this.#digest = digest;
     await this.#checkData();
   }
