@@ -168,6 +168,7 @@ export const IMAGE_GC_LIMITS = {
     unit: 'bytes',
   },
   leases: { subject: 'image leases of a stack', max: 64 },
+  allLeases: { subject: 'image leases of all stacks', max: 256 },
   leaseImages: { subject: 'images of a lease', max: 1_024 },
   leaseText: { subject: 'ID of a lease, or one of its images', max: 512, unit: 'characters' },
   leaseTimeout: { subject: 'time that a lease lasts without renewal', max: 600, unit: 'seconds' },

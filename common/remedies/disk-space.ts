@@ -9,3 +9,7 @@ export function freeSpaceAdvice(node?: string): string {
 /** For an engine, which knows neither its node's name nor whether it is in a swarm. */
 export const FREE_OWN_SPACE: string =
   'Free disk space with "swarmctl system prune" on that node, or "swarmctl --cluster system prune" on a manager.';
+
+/** Caches are already evicted when this is shown, so it names what only a person may remove. */
+export const FREE_VOLUME_SPACE: string =
+  'Remove old copies of volumes with "swarmctl volume kept --remove", or enlarge the disk. "swarmctl --cluster system df" shows what uses it.';

@@ -94,6 +94,11 @@ export async function saveLocally(
   await run(builder, save[builder.name], undefined);
 }
 
+/** Never rejects: the image may be in use, or was built on another machine. */
+export async function removeLocally(builder: LocalBuilder, tag: string): Promise<void> {
+  await run(builder, ['rmi', tag], undefined).catch(() => undefined);
+}
+
 /** `docker` shares DOCKER_HOST and contexts with `swarmctl`, so it may point at the swarm. */
 async function dockerEnv({ api }: Context, env: NodeJS.ProcessEnv): Promise<NodeJS.ProcessEnv> {
   const inspect = ['context', 'inspect', '--format={{.Endpoints.docker.Host}}'];

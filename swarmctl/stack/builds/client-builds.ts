@@ -22,6 +22,7 @@ import {
   type BuilderName,
   buildLocally,
   findBuilder,
+  removeLocally,
   saveLocally,
 } from '../../images/local-builder.ts';
 import { type Context, describeError } from '../../output/context.ts';
@@ -58,6 +59,7 @@ export async function clientBuilder(
   const platform = isNative ? undefined : `linux/${usage.Architecture}`;
 
   const localTag = localTags();
+  const builtTags = new Set<string>();
 
   const build = async (planned: PlannedBuild, temporary: string, sink: ProgressSink) => {
     const { query, secrets } = planned.build;
@@ -98,6 +100,14 @@ export async function clientBuilder(
       tag: localTag(planned),
     };
     await buildLocally(builder, local, sink);
+    builtTags.add(local.tag);
+  };
+  // The new image stays, because it holds the builder's cached steps.
+  const removeSuperseded = async ({ deployed, tag }: PlannedBuild) => {
+    const old = deployed && splitReference(deployed.image);
+    if (!old?.tag || old.name !== splitReference(tag).name) return;
+    const oldTag = `${LOCAL_REPOSITORY}:${old.tag}`;
+    if (!builtTags.has(oldTag)) await removeLocally(builder, oldTag);
   };
   const publish = async (planned: PlannedBuild, temporary: string) => {
     const archive = join(temporary, 'image.tar');
@@ -118,6 +128,7 @@ export async function clientBuilder(
       const image = await withProgress(context, init, options, () =>
         inTemporaryDirectory(context, (temporary) => publish(builds[0], temporary)),
       );
+      for (const planned of builds) await removeSuperseded(planned);
       return builds.map(() => image);
     },
   };

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { PINNED, programPath } from '../../support/tools.ts';
-import { image, Lab, lines, noLab } from '../lab.ts';
+import { converges, image, Lab, lines, noLab } from '../lab.ts';
 
 /** The real buildx against the real buildkitd. */
 const skip = noLab;
@@ -35,6 +35,8 @@ after(async () => {
 const docker = (...args: string[]) =>
   lab.exec('manager', 'env', 'DOCKER_BUILDKIT=1', `DOCKER_CONFIG=${dir}/config`, 'docker', ...args);
 const output = async (...args: string[]) => (await docker('run', '--rm', ...args)).trim();
+const caches = async () =>
+  lines(await docker('system', 'df', '--format={{.Type}} {{.TotalCount}}')).at(-1);
 
 async function context(files: Record<string, string>): Promise<string> {
   const folder = await mkdtemp(join(dir, 'context-'));
@@ -123,13 +125,36 @@ test('a daemon that was killed replaces its buildkitd', { skip }, async () => {
 });
 
 test('the cache is counted and pruned, and the images stay whole', { skip }, async () => {
-  const caches = async () =>
-    lines(await docker('system', 'df', '--format={{.Type}} {{.TotalCount}}')).at(-1);
   assert.equal(await caches(), 'Build Cache 1');
   await docker('system', 'prune', '--force');
   assert.equal(await caches(), 'Build Cache 0');
   await docker('save', '--output', join(dir, 'app.tar'), 'app', 'next');
   assert.equal(await output('app'), 'second secret');
+});
+
+test('the cache is collected by age and under disk pressure', { skip }, async (t) => {
+  const file = join(dir, 'swarmd.yaml');
+  const configure = async (text: string) => {
+    await writeFile(file, text);
+    await lab.exec('manager', 'sh', '-c', 'kill -HUP "$(cat /run/swarm/swarmd.pid)"');
+  };
+  const relaxed = 'image-gc-high-threshold: 100';
+  await writeFile(file, relaxed);
+  process.env['SWARMD_FLAGS'] = `--config ${file}`;
+  t.after(() => delete process.env['SWARMD_FLAGS']);
+  await lab.verb('restart', 'manager');
+  const folder = await context({ Dockerfile: 'FROM only-here\nRUN echo whole >/word' });
+  for (const strict of [`${relaxed}\nbuild-cache-max-age: 1ms`, 'image-gc-high-threshold: 0']) {
+    await docker('build', '-t', 'collected', folder);
+    // A reload starts a collection, which must spare a recent cache.
+    await configure(`${relaxed}\nbuild-cache-max-age: 1h`);
+    assert.equal(await output('collected', 'cat', '/word'), 'whole');
+    assert.equal(await caches(), 'Build Cache 1');
+    await configure(strict);
+    await converges(async () => assert.equal(await caches(), 'Build Cache 0'));
+    await configure(relaxed);
+    assert.equal(await output('collected', 'cat', '/word'), 'whole');
+  }
 });
 
 test('stack deploy --builder docker passes secrets and additional contexts', { skip }, async () => {
@@ -160,7 +185,9 @@ RUN --mount=type=secret,id=file --mount=type=secret,id=variable cat /note /run/s
   ];
   // Through another address than docker's, which would otherwise switch to its default context.
   const swarmctl = ['swarmctl', '-H', lab.socket('manager')];
-  await lab.exec('manager', ...env, ...swarmctl, 'stack', 'deploy', '--builder=docker', 'shop');
+  const deploy = () =>
+    lab.exec('manager', ...env, ...swarmctl, 'stack', 'deploy', '--builder=docker', 'shop');
+  await deploy();
   const built = await docker(
     'service',
     'inspect',
@@ -168,4 +195,8 @@ RUN --mount=type=secret,id=file --mount=type=secret,id=variable cat /note /run/s
     'shop_app',
   );
   assert.equal(await output(built.trim(), 'cat', '/said'), 'base\nshared\nfile\nvariable');
+  await writeFile(join(shared, 'note'), 'changed');
+  await deploy();
+  const local = lines(await docker('images', '--format={{.Tag}}', 'localhost/swarmctl-build'));
+  assert.equal(local.length, 2, 'one image for each service stays in the builder');
 });

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import type { Clock } from '../../../common/async/clock.ts';
 import { Mutex } from '../../../common/async/semaphore.ts';
 import { TimeSlices } from '../../../common/async/time-slices.ts';
-import { invalid } from '../../../common/base/errors.ts';
+import { invalid, isSwarmError } from '../../../common/base/errors.ts';
 import { type ContextManifest, digestOf } from '../../../common/docker/build/context-manifest.ts';
-import type { BuildInputs } from '../../../common/docker/build/inputs.ts';
+import type { BuildInputs, CachedContext } from '../../../common/docker/build/inputs.ts';
 import { withArgumentKeys } from '../../../common/docker/dockerfile/argument-keys.ts';
 import { parseDockerfile } from '../../../common/docker/dockerfile/parser.ts';
 import { withPortableSecretMounts } from '../../../common/docker/dockerfile/secret-mounts.ts';
@@ -47,7 +47,7 @@ export interface BuilderComponents {
   readonly images: ImagesApi;
   readonly logger: Pick<Logger, 'warn'>;
   readonly networks: Pick<StepNetworks, 'open'>;
-  readonly reclaimer: Pick<Reclaimer, 'reclaim' | 'retrying'>;
+  readonly reclaimer: Pick<Reclaimer, 'reclaim' | 'retryingWorkload'>;
   readonly onBuildEnd: () => void;
 }
 
@@ -154,11 +154,16 @@ export class Builder implements BuilderApi, CollectedCache {
       checkDockerfile(version, dockerfile, { ...options, text });
       const received = { ...init, dockerfile, inputs, text, tmpDir, version };
       return await this.#queue.run(async () => {
-        const id = await reclaimer.retrying(() => this.#attempt(options, received));
+        const id = await reclaimer.retryingWorkload(() => this.#attempt(options, received));
         events.emit('image', 'create', id, { name: id });
         for (const name of names) await images.tag(id, name, '', inputs.Stack ? 'deploy' : 'user');
         return { id, names };
       });
+    } catch (error) {
+      // After a conflict, the client completes its context and builds again.
+      if (!isSwarmError(error, 'SWM_CONFLICT'))
+        for (const cached of contextsOf(inputs)) this.#contexts.release(cached);
+      throw error;
     } finally {
       this.#trimLater();
       await removePath(tmpDir);
@@ -172,7 +177,7 @@ export class Builder implements BuilderApi, CollectedCache {
       this.#forgetImages();
       await this.#contexts.prune();
       await this.#steps.clear();
-      return bytes;
+      return Math.max(bytes - (await this.cache()).bytes, 0);
     });
   }
 
@@ -257,8 +262,7 @@ export class Builder implements BuilderApi, CollectedCache {
     } catch (error) {
       if (!causesOf(error).some(isDiskFull)) throw error;
       progress({ stream: 'The disk is full: looking for unused images and caches to remove\n' });
-      for (const context of [inputs.Context, ...Object.values(inputs.Directories)])
-        if (context) this.#contexts.protect(context);
+      for (const context of contextsOf(inputs)) this.#contexts.protect(context);
       for (const name of await readdir(tmpDir))
         if (name !== 'context') await removePath(join(tmpDir, name));
       throw error;
@@ -384,4 +388,8 @@ export class Builder implements BuilderApi, CollectedCache {
       text = next.resume(id);
     }
   }
+}
+
+function contextsOf({ Context, Directories }: BuildInputs): CachedContext[] {
+  return [...(Context ? [Context] : []), ...Object.values(Directories)];
 }

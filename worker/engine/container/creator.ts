@@ -18,6 +18,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { Reclaimer } from '../disk/reclaimer.ts';
 import type { EventBus } from '../events.ts';
 import type { FsHelper } from '../files/helper/fs-helper.ts';
+import { usedPercent } from '../image/gc/policy.ts';
 import type { ImageUsage } from '../image/usage.ts';
 import { platformManifest } from '../image/view.ts';
 import type { ContainerLogs } from '../logs/container-logs.ts';
@@ -77,6 +78,13 @@ export interface CreatorComponents {
   readonly writeGate: WriteGate;
   readonly imageUsage: ImageUsage;
   readonly reclaimer: Reclaimer;
+}
+
+/** Shared by the attempts of one creation. */
+interface Attempts extends Creation {
+  readonly image: StoredImage;
+  /** Its failure is final: another attempt would accept the partial copy as the volume's data. */
+  populated?: Promise<void>;
 }
 
 export interface CreatorInit {
@@ -164,8 +172,13 @@ export class Creator {
       // The agent has no client to show warnings to.
       if (options.task) for (const warning of log.warnings) logger.warn({ name }, warning);
       const possible = { ...body, HostConfig: { ...host, LogConfig: log.LogConfig } };
+      const attempts: Attempts = { ...wanted, body: possible, image };
       const record = await imageUsage.holding(image.id, () =>
-        reclaimer.retrying(() => this.#add({ ...wanted, body: possible, image }, undo)),
+        reclaimer.retryingWorkload(
+          () => this.#add(attempts, undo),
+          // A container copies at most its image, which fits on a half-empty disk.
+          (disk) => usedPercent(disk) < 50,
+        ),
       );
       if (!options.task)
         for (const name of volumesOf(record)) await this.#parts.volumes.stamps.use({ name });
@@ -180,8 +193,9 @@ export class Creator {
     }
   }
 
-  /** A failed attempt leaves nothing, so it can be repeated. */
-  async #add(wanted: Creation & { image: StoredImage }, undo: UndoStack): Promise<ContainerRecord> {
+  /** A failed attempt can be repeated, unless it left a volume half populated. */
+  async #add(wanted: Attempts, undo: UndoStack): Promise<ContainerRecord> {
+    if (wanted.populated) await wanted.populated;
     const attempt = new UndoStack(this.#parts);
     try {
       const { record, rootfs } = await this.#prepare(wanted, attempt);
@@ -195,7 +209,7 @@ export class Creator {
   }
 
   async #prepare(
-    wanted: Creation & { image: StoredImage },
+    wanted: Attempts,
     undo: UndoStack,
   ): Promise<{ record: ContainerRecord; rootfs: readonly Mount[] }> {
     const { clock, files, runtime } = this.#parts;
@@ -265,9 +279,10 @@ export class Creator {
       { ...context, permits: task?.permits },
       undo,
     ).catch(mountFailed);
-    await this.#parts.writeGate
+    wanted.populated = this.#parts.writeGate
       .run(asPopulated(mounts), () => populateVolumes(requests, mounts, { ...context, rootfs }))
       .catch(mountFailed);
+    await wanted.populated;
     undo.push(() => files.remove(id));
     const written = await files.write(id, task?.files ?? []);
     const { injected, seeds } = splitSeeds(requests, task?.files ?? [], written);

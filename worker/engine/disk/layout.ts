@@ -32,7 +32,9 @@ const LAYOUT: readonly (readonly [RegExp, Rule])[] = [
   [/^containerd\/io\.containerd\.content[^/]+\/[^/]+\//, 'image-content'],
   [/^containers\/[^/]+\/[^/]+\.log/, 'container-logs'],
   [/^containers\//, 'containers'],
-  [/^(build|buildkit)\//, 'build-cache'],
+  // A prune leaves these directories, and BuildKit's databases.
+  [/^(build\/contexts(\/blobs|\/trees)?$|buildkit\/)/, 'node-state'],
+  [/^build\//, 'build-cache'],
   [/^task-logs\//, 'task-logs'],
   [/^log-spools\//, 'log-spools'],
   [/^restic\//, 'backup-cache'],

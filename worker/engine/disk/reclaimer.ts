@@ -3,6 +3,9 @@ import { statfs } from 'node:fs/promises';
 import type { Logger } from '../../../common/log/logger.ts';
 import { isDiskFull } from '../../runtime/image/store/disk-full.ts';
 import { causesOf } from '../failure-reason.ts';
+import { usedPercent } from '../image/gc/policy.ts';
+
+const NEARLY_FULL_PERCENT = 90;
 
 /** What a node can make again, in the order of eviction. */
 export const REPRODUCIBLE = [
@@ -78,12 +81,31 @@ export class Reclaimer {
   }
 
   /** For work of unknown size: repeats it after a full disk, as long as something can be evicted. */
-  async retrying<T>(action: () => Promise<T>, dir: string = this.#dir): Promise<T> {
-    const stages: (readonly EvictableKind[])[] = [EXPENDABLE, ALL_KINDS];
+  retrying<T>(action: () => Promise<T>, dir: string = this.#dir): Promise<T> {
+    return this.#retry(action, [
+      () => this.reclaim(() => false, { dir }),
+      () => this.reclaim(() => false, { dir, kinds: ALL_KINDS }),
+    ]);
+  }
+
+  /**
+   * As `retrying`, for a build step or a container, whose full disk may be a tmpfs or a remote volume.
+   * Caches stay while the node's disk `suffices`; logs and standby updates, unless it is nearly full.
+   */
+  retryingWorkload<T>(
+    action: () => Promise<T>,
+    suffices: (disk: StatsFs) => boolean = () => false,
+  ): Promise<T> {
+    return this.#retry(action, [
+      () => this.reclaim(suffices, { kinds: REPRODUCIBLE }),
+      () => this.reclaim((disk) => usedPercent(disk) < NEARLY_FULL_PERCENT, { kinds: ALL_KINDS }),
+    ]);
+  }
+
+  async #retry<T>(action: () => Promise<T>, stages: (() => Promise<boolean>)[]): Promise<T> {
     const makeSpace = async (): Promise<boolean> => {
-      const kinds = stages.shift();
-      if (!kinds) return false;
-      return (await this.reclaim(() => false, { dir, kinds })) || makeSpace();
+      const stage = stages.shift();
+      return stage !== undefined && ((await stage()) || makeSpace());
     };
     for (;;) {
       try {

@@ -59,6 +59,8 @@ export class Uploads {
       let added = 0;
       const reserve = async (bytes: number) => {
         added += bytes;
+        // The quota comes first, so that a refused upload evicts nothing.
+        checkQuota(stack, usage, added);
         usage = await this.#withSpaceFor(added, usage);
         checkSpace(stack, usage, added);
       };
@@ -116,11 +118,15 @@ function freeBytesOf({ bavail, blocks, bsize }: StatsFs): number {
   return bavail * bsize - Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE);
 }
 
-/** Throws unless the stack may add an image of `added` bytes. */
-function checkSpace(stack: string, { bytes, freeBytes, images }: Usage, added: number): void {
+function checkQuota(stack: string, { bytes, images }: Usage, added: number): void {
   checkLimit(UPLOAD_LIMITS.stackImages, `stack ${stack}`, images + 1);
   checkLimit(UPLOAD_LIMITS.stackBytes, `stack ${stack}`, bytes + added);
-  if (added <= freeBytes) return;
+}
+
+/** Throws unless the stack may add an image of `added` bytes. */
+function checkSpace(stack: string, usage: Usage, added: number): void {
+  checkQuota(stack, usage, added);
+  if (added <= usage.freeBytes) return;
   throw new SwarmError('SWM_FAILED_PRECONDITION', 'the manager lacks disk space for the image', {
     hint: 'Deploy through another manager, or ask an admin to run "swarmctl --cluster system prune".',
   });

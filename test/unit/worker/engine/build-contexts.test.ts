@@ -170,6 +170,14 @@ test('the cache stays within its limit, and keeps the latest context', { skip },
   assert.equal(await diskUsage(state.path), 0);
 });
 
+test('a prune spares the context of a waiting build', { skip }, async (t) => {
+  const { node, send, source } = setUp(t);
+  source.write('a', 'text');
+  const context = await send();
+  await node.cache.prune();
+  assert.deepEqual(listing((await node.cache.checkOut(context)).dir), listing(source.path));
+});
+
 test('neither side accepts content that differs from its digest', async (t) => {
   const { node, send, source, state } = setUp(t);
   source.write('a', 'old');

@@ -239,7 +239,7 @@ echo "$@" >> ${dir}/calls
           events,
           images: images as ImagesApi,
           logger: { warn() {} },
-          reclaimer: { reclaim: async () => false, retrying: (action) => action() },
+          reclaimer: { reclaim: async () => false, retryingWorkload: (action) => action() },
           onBuildEnd() {},
           networks,
         },

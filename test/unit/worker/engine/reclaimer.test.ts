@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { pino } from 'pino';
 import { type EvictableKind, Reclaimer } from '../../../../worker/engine/disk/reclaimer.ts';
 
-/** With one item of each kind. */
+/** With one item of each kind. sysfs reports no usage, however full this machine is. */
 function reclaimerOf(...kinds: EvictableKind[]) {
-  const reclaimer = new Reclaimer({ logger: pino({ level: 'silent' }) }, { dir: tmpdir() });
+  const reclaimer = new Reclaimer({ logger: pino({ level: 'silent' }) }, { dir: '/sys' });
   const evicted: string[] = [];
   for (const kind of kinds)
     reclaimer.register(kind, async () => !evicted.includes(kind) && evicted.push(kind) > 0);
@@ -43,4 +42,13 @@ test('logs go only after a write has failed without the caches', async () => {
   );
   await assert.rejects(reclaimer.retrying(write), /pull failed/);
   assert.deepEqual(seen, ['', 'build-cache', 'build-cache,kept-logs']);
+});
+
+test("a workload's own full filesystem costs a node with space no logs or updates", async () => {
+  const { reclaimer, evicted } = reclaimerOf('kept-logs', 'standby-updates', 'snapshots');
+  const write = () => Promise.reject(new Error('no space left on device'));
+  await assert.rejects(reclaimer.retryingWorkload(write, () => true));
+  assert.equal(evicted.length, 0);
+  await assert.rejects(reclaimer.retryingWorkload(write));
+  assert.deepEqual(evicted, ['snapshots']);
 });

@@ -15,12 +15,14 @@ test('each file of a state directory is counted once, as du counts it', async (t
     'volumes/.snapshots/db/index',
     'log-spools/c/spool.log',
     'restic/cache/index',
+    'buildkit/cache.db',
     'ballast',
   ];
   for (const path of files.map((file) => join(state, file))) {
     await mkdir(dirname(path), { recursive: true });
     await writeFile(path, 'x');
   }
+  await mkdir(`${state}/build/contexts/blobs`, { recursive: true });
   await truncate(`${state}/volumes/db/_data/sparse`, 2 ** 30);
   await link(`${state}/volumes/old/_data/rows`, `${state}/volumes/db/_data/link`);
   await writeFile(Buffer.from(`${state}/volumes/db/_data/\xff`, 'latin1'), 'not UTF-8');

@@ -167,6 +167,10 @@ export class ContextCache {
     for (const page of Pages) this.#uploads.set(page, { activeAt: this.#clock.monotonic() });
   }
 
+  release({ Pages }: CachedContext): void {
+    for (const page of Pages) this.#uploads.delete(page);
+  }
+
   async expire(usedSince: number): Promise<void> {
     if ([...this.#trees.values()].some(({ usedAt }) => usedAt < usedSince))
       await this.evict(usedSince);
@@ -184,11 +188,9 @@ export class ContextCache {
     return this.#trees.size < trees || (this.#blobBytes ?? 0) < bytes;
   }
 
+  /** Spares recent uploads, because their builds may be waiting. */
   async prune(): Promise<void> {
-    this.#trees.clear();
-    this.#uploads.clear();
-    await this.#removeUnreferenced();
-    await removePath(this.#treesDir);
+    await this.evict(Infinity);
   }
 
   async #missing(pages: readonly string[]): Promise<string[]> {

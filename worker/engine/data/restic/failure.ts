@@ -2,7 +2,7 @@ import { abbreviate } from '../../../../common/base/abbreviate.ts';
 import { type ErrorCode, SwarmError } from '../../../../common/base/errors.ts';
 import { redactSecrets } from '../../../../common/data/backups/redact.ts';
 import { RESTIC_LIMITS } from '../../../../common/limits/restic.ts';
-import { SPACE_HINT } from '../transfer/space.ts';
+import { FREE_VOLUME_SPACE } from '../../../../common/remedies/disk-space.ts';
 import type { RepositoryAccess } from './access.ts';
 
 interface Description {
@@ -46,7 +46,7 @@ const FAILURES = {
   diskFull: {
     code: 'SWM_RESOURCE_EXHAUSTED',
     summary: "the node's disk is full",
-    hint: SPACE_HINT,
+    hint: FREE_VOLUME_SPACE,
   },
   hostKey: {
     code: 'SWM_FAILED_PRECONDITION',

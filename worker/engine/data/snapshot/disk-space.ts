@@ -1,18 +1,18 @@
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { errorCode } from '../../../../common/base/system-errors.ts';
+import { FREE_VOLUME_SPACE } from '../../../../common/remedies/disk-space.ts';
 import {
   BACKGROUND_HEADROOM,
   checkSpace,
   type DiskStats,
   type Headroom,
   resourcesOf,
-  SPACE_HINT,
 } from '../transfer/space.ts';
 import type { TreeSize } from '../transfer/tree-summary.ts';
 
 const HEADROOM: Headroom = {
   ...BACKGROUND_HEADROOM,
-  hint: `${SPACE_HINT} Snapshots need far less on a filesystem with reflinks, such as XFS or btrfs.`,
+  hint: `${FREE_VOLUME_SPACE} Snapshots need far less on a filesystem with reflinks, such as XFS or btrfs.`,
 };
 
 export function checkSnapshotSpace(disk: DiskStats, growth: TreeSize): void {

@@ -1,15 +1,12 @@
 import type { StatsFs } from 'node:fs';
 import { SwarmError } from '../../../../common/base/errors.ts';
 import { binarySize } from '../../../../common/formats/units.ts';
+import { FREE_VOLUME_SPACE } from '../../../../common/remedies/disk-space.ts';
 import type { TreeSize } from './tree-summary.ts';
 
 const MIB = 1024 * 1024;
 
 export const NO_GROWTH: TreeSize = { bytes: 0, files: 0 };
-
-/** Caches are already evicted when this is shown, so it names what only a person may remove. */
-export const SPACE_HINT =
-  'Remove old copies of volumes with "swarmctl volume kept --remove", or enlarge the disk. "swarmctl --cluster system df" shows what uses it.';
 
 export type DiskStats = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize' | 'ffree' | 'files'>;
 
@@ -24,14 +21,14 @@ export interface Headroom {
 const TRANSFER_HEADROOM: Headroom = {
   share: 1 / 20,
   max: { bytes: 256 * MIB, files: 0 },
-  hint: SPACE_HINT,
+  hint: FREE_VOLUME_SPACE,
 };
 
 /** For snapshots and standby copies, which grow unattended beside live volumes. */
 export const BACKGROUND_HEADROOM: Headroom = {
   share: 1 / 10,
   max: { bytes: 4096 * MIB, files: 50_000 },
-  hint: SPACE_HINT,
+  hint: FREE_VOLUME_SPACE,
 };
 
 interface Resource {

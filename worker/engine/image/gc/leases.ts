@@ -26,7 +26,12 @@ export class ImageLeases {
     const name = `${stack}/${id}`;
     if (references.length === 0) return void this.#leases.delete(name);
     const known = this.#leases.get(name);
-    if (!known) checkLimit(IMAGE_GC_LIMITS.leases, 'image leases', this.#of(stack).length + 1);
+    if (!known) {
+      checkLimit(IMAGE_GC_LIMITS.leases, 'image leases', this.#of(stack).length + 1);
+      // A deployer's pattern can match any number of stack names.
+      const explicit = this.#live().filter((lease) => lease.stack !== '');
+      checkLimit(IMAGE_GC_LIMITS.allLeases, 'image leases', explicit.length + 1);
+    }
     this.#leases.set(name, {
       stack,
       named: new Set(references.map(imageKey)),

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it, test } from 'node:test';
+import { systemClock } from '../../../../../common/async/clock.ts';
+import { IMAGE_GC_LIMITS } from '../../../../../common/limits/image.ts';
 import { expiredSteps } from '../../../../../worker/engine/build/buildah/cache-policy.ts';
+import { ImageLeases } from '../../../../../worker/engine/image/gc/leases.ts';
 import { BUILT_FOR_FIELD } from '../../../../../worker/runtime/image/store/types.ts';
 import { layerWith } from '../../../../support/image-archive.ts';
 import { Lab, skipReason } from '../harness.ts';
@@ -21,6 +24,13 @@ test('superseded steps expire by age, size and count, and current ones only by a
   assert.deepEqual(expired({ images: 2 }), ['ac', 'ad']);
   assert.deepEqual(expired({ bytes: 1 }), ['ac', 'ad', 'ab']);
   assert.deepEqual(expired({ usedSince: 3 }), ['ac', 'ad', 'ae']);
+});
+
+test('leases are limited across stacks, and a renewal is never refused', () => {
+  const leases = new ImageLeases({ clock: systemClock });
+  for (let n = 0; n < IMAGE_GC_LIMITS.allLeases.max; n++) leases.set(`pr-${n}`, 'id', ['app']);
+  assert.throws(() => leases.set('other', 'id', ['app']), /image leases/);
+  leases.set('pr-0', 'id', ['app']);
 });
 
 describe("a deploy's image", { skip: skipReason }, () => {
@@ -111,6 +121,15 @@ describe("a deploy's image", { skip: skipReason }, () => {
     const container = await lab.engine.create({ Image: used, Cmd: ['none'] });
     const committed = await images.commit(container.id, { pause: false });
     for (const id of [tagged, loaded, used, committed]) assert.equal(await survives(id), true);
+  });
+
+  it('is no reason to repeat a creation that left a volume half populated', async (t) => {
+    const { engine } = lab;
+    t.mock.method(engine.reclaimer, 'reclaim', async () => true);
+    const full = () => Promise.reject(new Error('no space left on device'));
+    t.mock.method(engine.volumes, 'whileFilling', full, { times: 1 });
+    const body = { Image: 'busybox', Cmd: ['true'], HostConfig: { Binds: ['half:/bin'] } };
+    await assert.rejects(engine.create(body), /no space left/);
   });
 
   it('goes only on request if the collection is off', async () => {

@@ -17,6 +17,7 @@ import {
 } from '../../../../../common/formats/tar/reader.ts';
 import { ARCHIVE_LIMITS } from '../../../../../common/limits/image.ts';
 import { checkLimit } from '../../../../../common/limits/limit.ts';
+import { FREE_VOLUME_SPACE } from '../../../../../common/remedies/disk-space.ts';
 import { mapOf, string } from '../../../../../common/system/storage/shape.ts';
 import { checkConfigSize } from '../../../../runtime/config-size.ts';
 import { decompressed } from '../../../../runtime/image/store/compression.ts';
@@ -31,7 +32,6 @@ import {
   xattrsOf,
 } from '../../../files/tree/entry.ts';
 import { writeAll, writeSparse } from '../blocks.ts';
-import { SPACE_HINT } from '../space.ts';
 import { TreeWriter } from '../tree-writer.ts';
 import { aclFromText } from './acl-text.ts';
 
@@ -138,7 +138,7 @@ function explained(path: string, error: unknown): unknown {
   };
   const message = `cannot restore ${quoted(path)}: ${reasons[code] ?? errorMessage(error)}`;
   return code === 'ENOSPC'
-    ? new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { hint: SPACE_HINT })
+    ? new SwarmError('SWM_RESOURCE_EXHAUSTED', message, { hint: FREE_VOLUME_SPACE })
     : new SwarmError('SWM_INVALID_ARGUMENT', message);
 }
 
