@@ -31,8 +31,21 @@ export interface KeptCopyObject {
   readonly Spared?: string | undefined;
 }
 
+/** A backup that no retention rule removes. */
+export interface KeptBackupObject {
+  readonly ID: string;
+  readonly Target: string;
+  readonly Volume: string;
+  /** It is the last full backup, or has writes that later ones may lack. */
+  readonly Cause: 'emptied' | 'diverged';
+  readonly TakenAt?: string | undefined;
+  /** Bytes of the volume at that time. */
+  readonly Size?: number | undefined;
+}
+
 export interface KeptCopies {
   readonly Copies: readonly KeptCopyObject[];
+  readonly Backups?: readonly KeptBackupObject[];
   /** One for each node that is down, or did not answer. */
   readonly Warnings: readonly string[];
 }

@@ -1,10 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import {
   KEPT_COPIES_PATH,
+  type KeptBackupObject,
   type KeptCopies,
   type KeptCopyObject,
 } from '../../../common/api/data/kept-copies.ts';
 import { errorMessage } from '../../../common/base/errors.ts';
+import { shortBackupId } from '../../../common/data/backups/text.ts';
 import { parseDurationNs } from '../../../common/formats/duration.ts';
 import { humanSize } from '../../../common/formats/units.ts';
 import { CliError } from '../../base/cli-error.ts';
@@ -43,7 +45,11 @@ export function register(volume: Command, context: Context): void {
 async function run(context: Context, names: string[], flags: Flags): Promise<void> {
   if (flags.yes && !flags.remove) throw new CliError('--yes requires --remove');
   if (names.includes('')) throw new CliError('a volume name is empty');
-  const { Copies, Warnings } = await context.api.get<KeptCopies>(KEPT_COPIES_PATH, { name: names });
+  const {
+    Backups = [],
+    Copies,
+    Warnings,
+  } = await context.api.get<KeptCopies>(KEPT_COPIES_PATH, { name: names });
   const now = Date.now();
   const copies = Copies.filter(
     ({ KeptAt }) => !flags.olderThan || now - Date.parse(KeptAt) >= flags.olderThan,
@@ -52,6 +58,8 @@ async function run(context: Context, names: string[], flags: Flags): Promise<voi
   );
   if (!flags.remove || copies.length > 0) printList(context, copies, columns(now), flags, fullName);
   for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);
+  if (!flags.quiet && !flags.format)
+    for (const backup of Backups) context.err.write(`${describeBackup(backup, now)}\n`);
   if (!flags.remove) return;
   await remove(context, copies, flags);
   if (copies.some((copy) => copy.Spared && names.includes(fullName(copy)))) context.exit.code = 1;
@@ -112,6 +120,18 @@ function columns(now: number): Column<KeptCopyObject>[] {
     { key: 'KeptAt', header: 'KEPT AT', value: ({ KeptAt }) => KeptAt, hidden: true },
     { key: 'Spared', header: 'SPARED', value: ({ Spared }) => Spared ?? '', hidden: true },
   ];
+}
+
+/** `--remove` frees the nodes' disks, and leaves these: a backup may then be the last copy of its writes. */
+function describeBackup(
+  { Cause, ID, Size, TakenAt, Target, Volume }: KeptBackupObject,
+  now: number,
+): string {
+  const cause = Cause === 'emptied' ? 'the last full one' : 'with writes that later ones may lack';
+  const facts = [Size && humanSize(Size), TakenAt && ago(TakenAt, now), cause]
+    .filter(Boolean)
+    .join(', ');
+  return `Also kept: a backup of ${Volume} (${facts}). To remove it: swarmctl backup rm --target ${Target} ${shortBackupId(ID)}`;
 }
 
 function fullName({ Name, Node }: KeptCopyObject): string {

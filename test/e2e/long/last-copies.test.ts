@@ -244,6 +244,8 @@ test("a new volume of the same name does not expire its predecessor's last backu
   for (const _ of [1, 2]) await swarmctl('backup run s_vol');
   assert.ok((await backups()).includes(last));
   await finding('backup-kept');
+  const kept = await lab.tryExec(lab.manager, 'swarmctl', 'volume', 'kept', '--remove', '--yes');
+  assert.match(kept.stderr, new RegExp(`backup rm --target \\S+ ${last.slice(0, 8)}`));
   await swarmctl(`backup restore --yes --backup ${last} s_vol`);
   home = existsSync(dataOn(home)) ? home : spare;
   await assertServes('second');

@@ -5,6 +5,7 @@ import {
 } from '../../../../common/api/data/kept-copies.ts';
 import {
   type KeptContext,
+  listKeptBackups,
   listKeptCopies,
   ownsKeptCopy,
   removeKeptCopy,
@@ -24,14 +25,19 @@ export const keptCopyRoutes: RouteGroup = (app, { node, clock, keptCopies }) => 
     read: (view) => requireManager(node).read(view),
   };
 
-  app.get(KEPT_COPIES_PATH, (request): Promise<KeptCopies> => {
+  app.get(KEPT_COPIES_PATH, async (request): Promise<KeptCopies> => {
     const names = new Set(new Query(request).strings('name'));
     const isNamed = (copy: KeptCopyObject) =>
       names.size === 0 || namesOf(copy).some((name) => names.has(name));
-    return listKeptCopies(
+    const copies = await listKeptCopies(
       context,
       (copy, tx) => isNamed(copy) && ownsKeptCopy(tx, clientOf(request), copy),
     );
+    const backups = await context.read((tx) => listKeptBackups(tx, clientOf(request)));
+    return {
+      ...copies,
+      Backups: backups.filter(({ Volume }) => names.size === 0 || names.has(Volume)),
+    };
   });
 
   app.delete<ById>(`${KEPT_COPIES_PATH}/:id`, async (request, reply) => {
