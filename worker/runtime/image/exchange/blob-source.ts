@@ -11,6 +11,8 @@ import type { Download, Downloads } from './downloads.ts';
 import { keyOf } from './proof.ts';
 
 const PIECE_BYTES = 256 * 1024;
+/** A larger index is rebuilt, which drops the blobs of removed images. */
+const KNOWN_BLOBS_MAX = 4_096;
 /** By then the reader has long since switched to another source. */
 const STALL_TIMEOUT_MS = 20_000;
 /** Set on a manifest or index that was pulled with credentials. */
@@ -78,7 +80,9 @@ export class BlobSource {
   async #look(): Promise<void> {
     const add = (digest: string, isDocument: boolean) =>
       this.#known.set(keyOf(digest), { digest, isDocument });
-    for (const { manifest, manifestDescriptor, names } of await this.#parts.images.list()) {
+    const images = await this.#parts.images.list();
+    if (this.#known.size > KNOWN_BLOBS_MAX) this.#known.clear();
+    for (const { manifest, manifestDescriptor, names } of images) {
       for (const { digest } of [manifest.config, ...manifest.layers]) add(digest, false);
       add(manifestDescriptor.digest, true);
       for (const { repoDigest } of names) if (repoDigest) add(repoDigest, true);
