@@ -1,7 +1,7 @@
 import type { Caller } from '../../../common/api/access/roles.ts';
 import type { KeptBackupObject } from '../../../common/api/data/kept-copies.ts';
 import { KeptCopy_Reason as Reason } from '../../../proto/gen/swarm/volumes.ts';
-import { volumeOwnership } from '../../model/volumes/access.ts';
+import { volumeOwnership } from '../../model/volumes/ownership.ts';
 import type { ReadTx } from '../../store/types.ts';
 
 /** By the records of the last expiry, so no target is asked. A deployer gets those of its stacks' volumes. */
