@@ -9,6 +9,7 @@ import {
   standbyOf,
   updateStandby,
   withKept,
+  withLeftoversKept,
   withReleased,
 } from '../../model/volumes/copies/standby.ts';
 import { homeOf } from '../../model/volumes/copies/standby-home.ts';
@@ -37,7 +38,9 @@ function nextStatus(tx: ReadTx, volume: string, now: number): StandbyStatus | un
   let status = { ...(standbyOf(tx, volume) ?? StandbyStatus.fromPartial({})) };
   if (wantedMs === 0 && (!claim || (state === 'healthy' && !isGroupLost(tx, volume))))
     status =
-      claim && isEmptiedSince(tx, claim, status.copy) ? withKept(status) : withReleased(status);
+      claim && isEmptiedSince(tx, claim, status.copy)
+        ? withKept(status)
+        : withReleased(claim ? withLeftoversKept(tx, status, claim) : status);
   status.placements = status.placements.filter(({ nodeId }) => exists(nodeId));
   status.snapshotNodeIds = status.snapshotNodeIds.filter(exists);
   const { copy, promotion } = status;

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { everyContainerCommand } from './container-commands.ts';
 import { simulate } from './simulate.ts';
 import type { Step, Workload } from './steps.ts';
-import { DB, DUMP, PG, REPORT, SOLO } from './workloads.ts';
+import { DB, DUMP, PG, REPORT, SCRATCH, SIDECAR, SOLO, WIKI } from './workloads.ts';
 
 export type Scripted = Step['operation'] & { readonly delayMs?: number };
 
-const SCENARIOS = new Map<string, readonly Step[]>();
+const SCENARIOS = new Map<string, { steps: readonly Step[]; ownSeeds: readonly number[] }>();
 export const HOME = { homeOf: 'app_vol' };
 export const PREVIOUS = { isPrevious: true } as const;
 const MOVE: Scripted = { kind: 'move', host: HOME, volume: 'app_vol', to: 'n3', delayMs: 12_000 };
@@ -20,9 +20,9 @@ export function deploy(services: readonly Workload[], prune = true): Scripted {
 
 /** Declares a test for each scenario. Each seed gives the same steps another timing. */
 export function testScenarios(seeds: readonly number[]): void {
-  for (const [name, steps] of SCENARIOS) {
+  for (const [name, { steps, ownSeeds }] of SCENARIOS) {
     test(name, async () => {
-      for (const seed of seeds) {
+      for (const seed of [...ownSeeds, ...seeds]) {
         const { failure, history } = await simulate({ seed, managers: 1, steps });
         assert.ok(!failure, [`seed ${seed}: ${failure?.message}`, ...history].join('\n'));
       }
@@ -30,9 +30,10 @@ export function testScenarios(seeds: readonly number[]): void {
   }
 }
 
-function scenario(name: string, script: readonly Scripted[]): void {
+/** `ownSeeds` give the timing that the failure needs. */
+function scenario(name: string, script: readonly Scripted[], ...ownSeeds: number[]): void {
   const steps = script.map(({ delayMs = 4_000, ...operation }) => ({ operation, delayMs }));
-  SCENARIOS.set(name, steps);
+  SCENARIOS.set(name, { steps, ownSeeds });
 }
 
 scenario('a renamed service never writes beside its predecessor', [
@@ -292,3 +293,22 @@ scenario("no command on a task's container adds a writer", [
   deploy([DB]),
   ...everyContainerCommand(2_500).map(({ operation, delayMs }) => ({ ...operation, delayMs })),
 ]);
+
+scenario(
+  'volume rm keeps the last full copy, which is on a former standby node that is down',
+  [
+    {
+      kind: 'deploy',
+      file: { services: [DB, SIDECAR, WIKI, SCRATCH], version: 2, order: 'start-first' },
+      prune: true,
+      delayMs: 2_500,
+    },
+    { kind: 'standby', volume: 'app_vol', delayMs: 8_000 },
+    { kind: 'stop', service: DB.name, delayMs: 2_500 },
+    { kind: 'empty', host: 'n1', volume: 'app_vol' },
+    { kind: 'power-off', host: 'n2', delayMs: 0 },
+    { kind: 'remove-stack' },
+    { kind: 'remove-volume', host: 'n1', volume: 'app_vol', checksSpecs: true, delayMs: 2_500 },
+  ],
+  730015,
+);

@@ -11,6 +11,7 @@ import {
 } from '../../../../proto/gen/swarm/protection.ts';
 import type { ReadTx, WriteTx } from '../../../store/types.ts';
 import { copyState, generationsOf, stampOf } from '../copy-state.ts';
+import { mayShrink } from './lineage.ts';
 
 type Protection = VolumeProtection | undefined;
 
@@ -72,6 +73,27 @@ export function withKept(status: StandbyStatus): StandbyStatus {
   };
 }
 
+/**
+ * Has the controller keep the copies on former targets, if `home` was ever emptied or replaced. The store has
+ * the version of the newest copy only, and a node that was down may have the last one from before.
+ */
+export function withLeftoversKept(
+  tx: ReadTx,
+  status: StandbyStatus,
+  home: VolumeClaim,
+): StandbyStatus {
+  const { copy, replacementGeneration } = status;
+  const stamp = stampOf(home);
+  const wasEmptied = Boolean(stamp?.lineage?.lastFull) && !mayShrink(tx, home.volume);
+  if (!wasEmptied && !(copy && replacementGeneration)) return status;
+  const placements = status.placements.map((one) =>
+    one.dataId === stamp?.id && one.nodeId !== copy?.nodeId && !one.isReleased
+      ? { ...one, mustKeep: true }
+      : one,
+  );
+  return { ...status, placements };
+}
+
 /** A user has removed this copy. If it was the current one, its standby copy goes too, or is kept if it `isFuller`. */
 export function releaseStandby(tx: WriteTx, claim: VolumeClaim, isFuller: boolean): void {
   const protection = tx.get('protection', claim.volume);
@@ -80,6 +102,7 @@ export function releaseStandby(tx: WriteTx, claim: VolumeClaim, isFuller: boolea
   const isLast = generationsOf(tx, claim).every(
     (one) => one.id === claim.id || copyState(one) !== 'current',
   );
-  if (isLast)
-    updateStandby(tx, claim.volume, withReleased(isFuller ? withKept(status) : status, stamp.id));
+  if (!isLast) return;
+  const kept = isFuller ? withKept(status) : withLeftoversKept(tx, status, claim);
+  updateStandby(tx, claim.volume, withReleased(kept, stamp.id));
 }

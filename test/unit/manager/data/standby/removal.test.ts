@@ -134,3 +134,16 @@ test("a stack's removal soon deletes a standby copy that an earlier cleanup had 
   await bench.run(10_000);
   assert.deepEqual([bench.copies(), bench.kept], ['', []]);
 });
+
+for (const end of ['removeVolumes', 'unprotect'] as const) {
+  test(`${end} keeps the full copy on a former target that is down`, async (t) => {
+    const bench = await stackBench(t);
+    await bench.down('b');
+    await bench.reportData(6, 5);
+    await bench.run(4 * EVERY_MS);
+    assert.equal(bench.status()?.copy?.nodeId, 'c');
+    await bench[end]();
+    await bench.up('b');
+    assert.deepEqual([bench.copies(), bench.kept], ['', ['b/data@1']]);
+  });
+}
