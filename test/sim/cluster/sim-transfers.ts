@@ -195,9 +195,7 @@ export class SimTransfers {
     const { id, volume, toNodeId } = staging.transfer;
     const { disk } = this.#worker(toNodeId).engine.volumes;
     Object.assign(staging, { exists: false, sealed: undefined });
-    if (!(await disk.stamps.abandon(volume, id))) return;
-    staging.isInstalled = false;
-    if (disk.users(volume).length === 0) await disk.remove(volume, true);
+    if (await disk.stamps.abandon(volume, id)) staging.isInstalled = false;
   }
 
   #reach(from: string, nodeId: string): void {

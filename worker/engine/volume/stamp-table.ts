@@ -302,8 +302,8 @@ export class StampTable {
   }
 
   /**
-   * Makes the incoming copy of a failed move stale, and returns whether there was one. Stopped
-   * containers may keep it from being removed, and must not start with it.
+   * Makes the incoming copy of a failed move stale, and returns whether there was one. It stays,
+   * because the source may have lost its data unnoticed.
    */
   abandon(name: string, transfer: string): Promise<boolean> {
     return this.#update(name, (stamp) =>

@@ -193,12 +193,12 @@ export class VolumeTransfers {
     });
   }
 
-  /** On the target: removes the staged copy, or an installed one that was never used. */
+  /** On the target: removes the staged copy. An installed one becomes stale; without stamps it is removed, if unused. */
   async discard(ref: TransferRef, signal: AbortSignal): Promise<void> {
     const { id, volume } = ref;
     await this.#withStaging(ref, signal, async (staging, stop) => {
       await this.#staging.discard(transferKey(id));
-      if (ref.isStamped) return this.#discardIncoming(ref);
+      if (ref.isStamped) return void (await this.#volumes.stamps.abandon(volume, id));
       if (!(await this.#isInstalled(ref))) return;
       await this.#checkUnmodified(volume, stop);
       if (this.#volumes.users(volume).length === 0)
@@ -212,12 +212,6 @@ export class VolumeTransfers {
       );
       await this.#staging.discard(transferKey(id));
     });
-  }
-
-  async #discardIncoming({ id, volume }: TransferRef): Promise<void> {
-    if (!(await this.#volumes.stamps.abandon(volume, id))) return;
-    if (this.#volumes.users(volume).length === 0)
-      await this.#volumes.remove(volume, true, 'unused');
   }
 
   /** Throws for a stale copy, and for one that belongs to another move. */

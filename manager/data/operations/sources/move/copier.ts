@@ -50,6 +50,6 @@ export interface VolumeCopier {
   copy(transfer: Transfer, options: CopyOptions): Promise<void>;
   /** Atomically turns the staging directory of a final pass into the target's volume. */
   install(transfer: Transfer, signal: AbortSignal): Promise<void>;
-  /** Removes what an abandoned transfer left on the target. Rejects if that was installed and then modified. */
+  /** Removes an abandoned transfer's staged copy. An installed one becomes stale, or without stamps is removed if unmodified. */
   discard(transfer: Transfer, signal: AbortSignal): Promise<void>;
 }

@@ -48,6 +48,19 @@ test('a move that fails at its last step leaves the standby copy whole', AS_ROOT
   assert.deepEqual(trees(b), snapshot);
 });
 
+test("a standby update leaves a failed move's copy whole", AS_ROOT, async (t) => {
+  const { a, b, mover, standbyTrees, sync, trees } = await install(t);
+  const installed = trees(b);
+  await mover.discard(move, signal);
+  const expected = a.volumes.stampOf('data') ?? assert.fail();
+  const desired = { ...expected, state: State.ACTIVE, transfer: '' };
+  await a.volumes.stamps.change({ name: 'data', expected, desired });
+  writeAt(pathOn(a, 'data', 'same'), MIB, 'later');
+  await sync('2');
+  assert.deepEqual(await standbyTrees(), trees(a));
+  assert.deepEqual(trees(b), installed);
+});
+
 test('a completed move ends the standby copy whose files it took', AS_ROOT, async (t) => {
   const { a, b, promote, trees } = await install(t);
   const expected = b.volumes.stampOf('data') ?? assert.fail();

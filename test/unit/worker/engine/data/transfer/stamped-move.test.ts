@@ -101,13 +101,15 @@ test('a move never overwrites a superseded copy', AS_ROOT, async (t) => {
 });
 
 test(
-  "a discarded copy is removed, and an older leader's move seals nothing",
+  "a failed move's installed copy stays as a stale one, and an older leader's move seals nothing",
   AS_ROOT,
   async (t) => {
     const { a, b, copier, install, stamp } = await setUp(t);
     await install(there);
     await copier.discard(there, signal);
-    assert.equal(b.volumes.has(name), false);
+    assert.equal(b.volumes.stampOf(name)?.state, State.MOVED);
+    assert.deepEqual(readFileSync(fileOn(b)), readFileSync(fileOn(a)));
+    await b.volumes.remove(name, false);
     await setState(a, State.ACTIVE);
     await install({ ...there, id: 'older', isStamped: false });
     assert.deepEqual(a.volumes.stampOf(name), stamp);
