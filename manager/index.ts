@@ -50,7 +50,7 @@ export { callTarget, requireTarget } from './data/backups/targets/calls.ts';
 export { isForTarget, validateTargetAccess } from './data/backups/targets/spec.ts';
 export { tasksMounting } from './data/holds/holds.ts';
 export { type HoldVolumeComponents, holdVolume } from './data/holds/leased-hold.ts';
-export { listKeptBackups } from './data/kept/backups.ts';
+export { isVisibleVolume, listKeptBackups } from './data/kept/backups.ts';
 export type { KeptContext } from './data/kept/context.ts';
 export { listKeptCopies, ownsKeptCopy, removeKeptCopy } from './data/kept/operations.ts';
 export { settleKeptCopy } from './data/kept/remove-duplicate.ts';

@@ -249,6 +249,7 @@ test('an import brings back the data of an export', { skip }, async (t) => {
   await swarmctl('volume import pages --stop --force -i /run/pages.tar');
   assert.equal(await inTask('wiki', 'cat /data/*'), 'saved');
   assert.match(await swarmctl('volume kept --remove --yes pages'), /import.*Removed 1 kept copy/s);
+  await assert.rejects(swarmctl('volume kept --remove --yes nope'), /no volume or kept copy/);
   assert.doesNotMatch(await swarmctl('volume ls --cluster -q'), /pages\.replaced/);
 });
 

@@ -43,7 +43,7 @@ const REMOVAL = {
   scope: 'nodes',
 } as const;
 
-/** Those that it owns or mounts. Throws SWM_CONFLICT if one to remove is being moved or restored. */
+/** Those that it owns or mounts, and their kept copies. Throws SWM_CONFLICT if one to remove is being moved or restored. */
 export function* volumesOfStack(tx: ReadTx, stack: string): Steps<OwnedVolume[]> {
   requireLevel(tx, REMOVAL);
   const index = indexMounts(tx);
@@ -123,8 +123,13 @@ function assess(
 ): OwnedVolume | undefined {
   const access = isBindName(name) ? undefined : accessOf(tx, name, index);
   if (!access) return undefined;
-  if (access.stack !== stack && !index.get(name)?.some((use) => use.stack === stack))
-    return undefined;
+  const copies = tx.find('claim', { volume: name });
+  const original = copies[0]?.stamp?.kept?.volume;
+  const isListed =
+    access.stack === stack ||
+    index.get(name)?.some((use) => use.stack === stack) ||
+    (original && accessOf(tx, original, index)?.stack === stack);
+  if (!isListed) return undefined;
   const { uses, otherUse } = usageOf(tx, access, stack, index);
   const origins = originsOf(tx, name);
   const copyOwners = access.coversAllCopies ? [] : origins.map((origin) => origin.stack);
@@ -139,11 +144,14 @@ function assess(
   ].find((text) => typeof text === 'string');
   const creators = access.isHandedOver ? [] : origins;
   const declarations = uses.length > 0 ? uses.map(({ mount }) => declaredOrigin(mount)) : creators;
+  const isUndeclared = declarations.length > 0 && declarations.every((one) => one.stack !== stack);
+  const isKeptCopy = original !== undefined && uses.length === 0;
   return {
     name,
-    copies: tx.find('claim', { volume: name }),
+    copies,
     standbyNodeIds: standbyNodeIds(tx, name),
-    refusal,
-    isExternal: declarations.length > 0 && declarations.every((one) => one.stack !== stack),
+    refusal:
+      refusal ?? (isKeptCopy && isUndeclared ? 'the stack did not create its data' : undefined),
+    isExternal: isUndeclared && !isKeptCopy,
   };
 }

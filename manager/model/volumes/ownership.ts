@@ -6,6 +6,7 @@ import { belongsTo, includesStack } from '../../../common/data/volume-origin.ts'
 import { isBindName, STAMPS_FEATURE_LEVEL } from '../../../common/data/volume-stamp.ts';
 import { isVolumeName } from '../../../common/docker/containers/volume-name.ts';
 import { VolumeAccess } from '../../../proto/gen/swarm/volume_access.ts';
+import type { VolumeStamp } from '../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx, WriteTx } from '../../store/types.ts';
 import { raiseRequiredLevel, supportsLevel } from '../nodes/cluster-level.ts';
 import { owningStack } from '../owners.ts';
@@ -114,6 +115,22 @@ export function setHandedOver(tx: WriteTx, name: string, isHandedOver: boolean):
   if (!supportsLevel(tx, HANDOVER_FEATURE_LEVEL)) return;
   raiseRequiredLevel(tx, HANDOVER_FEATURE_LEVEL);
   putAccess(tx, { ...requireAccess(tx, name), isHandedOver });
+}
+
+/** Gives a new kept copy to its volume's current owner, since its origin misses a handover. */
+export function inheritOwner(tx: WriteTx, id: string, { kept, origin }: VolumeStamp): void {
+  const original = kept && tx.get('volumeAccess', kept.volume);
+  if (!original?.coversAllCopies || original.stack === (origin?.stack ?? '')) return;
+  if (tx.get('volumeAccess', id) || !supportsLevel(tx, HANDOVER_FEATURE_LEVEL)) return;
+  // A node that rejoins may bring a copy of an earlier volume with that name.
+  const dataIds = [
+    ...tx.find('claim', { volume: original.id }).map(({ stamp }) => stamp?.id),
+    ...(tx.get('protection', original.id)?.standby?.placements ?? []).map(({ dataId }) => dataId),
+  ];
+  if (!kept?.version || !dataIds.includes(kept.version.dataId)) return;
+  const { stack, isHandedOver } = original;
+  raiseRequiredLevel(tx, HANDOVER_FEATURE_LEVEL);
+  putAccess(tx, VolumeAccess.fromPartial({ id, stack, isHandedOver, coversAllCopies: true }));
 }
 
 /** Whether `stack` has the volume only by a label of its backup or archive, as 0.4.0 left those under a new name. */

@@ -9,6 +9,7 @@ import { advise, alternatives } from '../../../../common/remedies/advise.ts';
 import { command } from '../../../../common/remedies/commands.ts';
 import type { Service, VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import { KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
+import { keptRecord, liveProblem } from '../../../data/kept/inventory.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { usesOf } from '../../../model/volumes/claims.ts';
 import {
@@ -135,12 +136,18 @@ function diverged(tx: ReadTx, claim: VolumeClaim): Problem | undefined {
 function keptVolume(tx: ReadTx, claim: VolumeClaim): Problem {
   const { volume = '', reason = Reason.DIVERGED } = claim.stamp?.kept ?? {};
   const name = claimName(tx, claim);
+  const record = keptRecord(tx, claim);
+  // `volume kept --remove` spares a copy that may be needed.
+  const problem = record && liveProblem(tx, record);
+  const removal = problem
+    ? `It may be needed to recover the volume. To remove it anyway: "swarmctl --cluster volume rm ${name}".`
+    : `To remove it: "swarmctl volume kept --remove ${name}".`;
   return {
     kind: 'volume-kept',
     severity: 'info',
     summary: `${name} is a copy of volume ${volume} ${WHY_KEPT[reason]}`,
     details: [],
-    advice: `To remove it: "swarmctl volume kept --remove ${name}". To list all such copies: "swarmctl volume kept".`,
+    advice: `${removal} To list all such copies: "swarmctl volume kept".`,
   };
 }
 

@@ -16,7 +16,7 @@ import {
   standbyOf,
   standbyOverdueAt,
 } from '../../../model/volumes/copies/standby.ts';
-import { homeOf } from '../../../model/volumes/copies/standby-home.ts';
+import { homeOf, predatesRestoreWarning } from '../../../model/volumes/copies/standby-home.ts';
 import { copyState, isOnLostNode } from '../../../model/volumes/copy-state.ts';
 import { serviceVolumes } from '../../../model/volumes/local-volumes.ts';
 import { claimName } from '../../../model/volumes/resolve-claim.ts';
@@ -119,7 +119,7 @@ function promotable(context: Moment, volume: string): StandbyProblem | undefined
     kind: 'standby-promotable',
     severity: 'error',
     summary: `${home.problem}; ${node} has a standby copy that is ${ageOf(context, volume)} old`,
-    details: [],
+    details: reportedGroup(tx, volume).flatMap((name) => predatesRestoreWarning(tx, name) ?? []),
     ...(claim && isHeldBack(tx.get('node', claim.nodeId), context.now, remedy)
       ? sentences('Start the node', LATER)
       : advise`${promote} from that copy${start}: ${remedy}.${keep}${discard}`),

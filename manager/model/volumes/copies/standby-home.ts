@@ -1,8 +1,10 @@
 // Whether the data that a standby copy protects is still at its home.
 
+import { dataVersionOf, descends } from '../../../../common/data/lineage.ts';
 import type { VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import type { StandbyCopy } from '../../../../proto/gen/swarm/protection.ts';
 import { NodeState } from '../../../../proto/gen/swarm/types.ts';
+import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
 import type { ReadTx } from '../../../store/types.ts';
 import { nodeName } from '../../nodes/node-name.ts';
 import { copyState, isOnLostNode, isRewound, narrow, rivalsOf, stampOf } from '../copy-state.ts';
@@ -52,6 +54,21 @@ export function succeeds(
 ): boolean {
   const stamp = stampOf(home);
   return stamp?.id === copy.dataId && stamp.generation >= copy.generation;
+}
+
+/** Warns if a promotion would undo a restore, an import or an adoption. */
+export function predatesRestoreWarning(tx: ReadTx, volume: string): string | undefined {
+  const [{ claim }, copy] = [homeOf(tx, volume), standbyOf(tx, volume)?.copy];
+  const stamp = claim && stampOf(claim);
+  if (!copy || stamp?.id !== copy.dataId || stamp.generation <= copy.generation) return undefined;
+  // A move raises the generation too, but keeps the data.
+  const moves = tx
+    .find('claim', { volume })
+    .map(stampOf)
+    .filter((one) => one?.state === State.MOVED && one.generation >= copy.generation);
+  const isRestored = claim?.isRestored && stamp.generation - copy.generation > moves.length;
+  if (!isRestored && descends(dataVersionOf(stamp), copy) !== 'no') return undefined;
+  return `the standby copy of ${volume} predates its last restore, import or adoption, so promoting it brings back the data from before that. To avoid this, import or restore again instead: "swarmctl backup ls ${volume}" lists the backups for "swarmctl backup restore"`;
 }
 
 /** The node is connected, and the store knows its volumes. */

@@ -25,6 +25,7 @@ import { claimId, includesOwner } from '../../../model/volumes/claims.ts';
 import { expectedAfter } from '../../../model/volumes/copies/lineage.ts';
 import { noteRestoredHome } from '../../../model/volumes/copies/replaced-home.ts';
 import { stampOf } from '../../../model/volumes/copy-state.ts';
+import { inheritOwner } from '../../../model/volumes/ownership.ts';
 import { reconcileData } from '../../../model/volumes/reconcile-copy.ts';
 import { sizeOf } from '../../../store/encoding/sizes.ts';
 import type { ReadTx, Store, WriteTx } from '../../../store/types.ts';
@@ -113,6 +114,7 @@ function record(tx: WriteTx, nodeId: string, { name, stamp }: StampedVolume, now
     if (stored && !stored.isMissing && isDeepStrictEqual(stored.stamp, stamp)) return;
     raiseRequiredLevel(tx, STAMPS_FEATURE_LEVEL);
     if (stored) noteRestoredHome(tx, stored, stamp);
+    if (!stored?.stamp?.kept) inheritOwner(tx, name, stamp);
     const expected = stored && expectedAfter(tx, stored, nodeId, stamp);
     if (stored)
       tx.update('claim', {

@@ -3,7 +3,9 @@ import {
   type KeptCopies,
   type KeptCopyObject,
 } from '../../../../common/api/data/kept-copies.ts';
+import { SwarmError } from '../../../../common/base/errors.ts';
 import {
+  isVisibleVolume,
   type KeptContext,
   listKeptBackups,
   listKeptCopies,
@@ -33,6 +35,14 @@ export const keptCopyRoutes: RouteGroup = (app, { node, clock, keptCopies }) => 
       context,
       (copy, tx) => isNamed(copy) && ownsKeptCopy(tx, clientOf(request), copy),
     );
+    const found = new Set(copies.Copies.flatMap(namesOf));
+    const unknown = await context.read((tx) =>
+      [...names].find((name) => !found.has(name) && !isVisibleVolume(tx, clientOf(request), name)),
+    );
+    if (unknown !== undefined)
+      throw new SwarmError('SWM_NOT_FOUND', `no volume or kept copy is named ${unknown}`, {
+        hint: '"swarmctl volume kept" lists the kept copies.',
+      });
     const backups = await context.read((tx) => listKeptBackups(tx, clientOf(request)));
     return {
       ...copies,

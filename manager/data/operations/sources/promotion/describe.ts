@@ -8,6 +8,7 @@ import { isDown } from '../../../../model/nodes/nodes.ts';
 import { isCompletedOwner } from '../../../../model/services/completed.ts';
 import { ownerName } from '../../../../model/volumes/claims.ts';
 import { runningPromotion, standbyOf } from '../../../../model/volumes/copies/standby.ts';
+import { predatesRestoreWarning } from '../../../../model/volumes/copies/standby-home.ts';
 import type { ReadTx } from '../../../../store/types.ts';
 import { takenAtMs } from '../../../standby/status.ts';
 import { changedSecretWarnings } from '../../changed-secrets.ts';
@@ -40,7 +41,10 @@ export function previewPromotion(
     Reason,
     HomeIsDown: fromNodeId !== '' && isDown(tx.get('node', fromNodeId)),
     Warnings: promotionWarnings(tx, plan),
-    DataWarnings: changedSecretWarnings(tx, { kind: 'standby copy', volumes, takenAtMs: takenAt }),
+    DataWarnings: [
+      ...volumes.flatMap((name) => predatesRestoreWarning(tx, name) ?? []),
+      ...changedSecretWarnings(tx, { kind: 'standby copy', volumes, takenAtMs: takenAt }),
+    ],
     Kept: [],
     Error: '',
   };

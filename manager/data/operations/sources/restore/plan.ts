@@ -168,7 +168,7 @@ function requireReplaceable(tx: ReadTx, volume: string, mustBeNew: boolean): voi
     if (mustBeNew)
       throw conflict(
         `volume ${volume} already exists on ${nodeName(tx, claim.nodeId)}`,
-        'Choose another name.',
+        `Choose another name. To refresh ${volume}, restore with --as NEW, and then run: swarmctl volume export NEW | swarmctl volume import --force --stop ${volume}`,
       );
     if (!isPlain(claim))
       throw failedPrecondition(

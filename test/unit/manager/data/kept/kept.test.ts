@@ -11,6 +11,9 @@ import {
   ownsKeptCopy,
   removeKeptCopy,
 } from '../../../../../manager/data/kept/operations.ts';
+import { volumesOfStack } from '../../../../../manager/data/records/stack-volumes.ts';
+import { copyProblems } from '../../../../../manager/health/findings/data/copy-findings.ts';
+import { setHandedOver, setVolumeOwner } from '../../../../../manager/model/volumes/ownership.ts';
 import { lastCopyWarnings } from '../../../../../manager/nodes/membership/last-copies.ts';
 import {
   KeptCause,
@@ -155,4 +158,34 @@ test('the copy of a deleted volume names the command that removes it', async (t)
   assert.match((await first()).Spared ?? '', /no live copy.*volume rm b\/data.replaced-1$/);
   await bench.down('b');
   assert.equal((await first()).Spared, 'node b is unreachable');
+});
+
+test('the advice for a copy without a live copy is a command that removes it', async (t) => {
+  const { bench, keep } = await keptBench(t);
+  const advice = () => bench.store.view((tx) => copyProblems(tx, 'data'))[0]?.advice ?? '';
+  await keep('b', '1', {});
+  assert.match(advice(), /volume kept --remove b\//);
+  await bench.send('a', { removed: ['data'] });
+  assert.match(advice(), /volume rm b\/data.replaced-1/);
+});
+
+test('a stack owns the copies kept after a handover, and lists the earlier ones', async (t) => {
+  const { bench, keep } = await keptBench(t);
+  const version = { dataId: 'x', generation: 1, lineage: undefined };
+  const fates = () => {
+    const steps = bench.store.view((tx) => volumesOfStack(tx, 'stg'));
+    let step = steps.next();
+    while (!step.done) step = steps.next();
+    return step.value.map((one) => (one.isExternal ? 'external' : (one.refusal ?? 'deleted')));
+  };
+  await keep('b', '1', { version }, '');
+  await bench.store.update((tx) => {
+    setVolumeOwner(tx, 'data', 'stg');
+    setHandedOver(tx, 'data', true);
+  });
+  await keep('b', '1', { version, keptAtMs: 1 }, '');
+  await keep('b', '2', { version }, '');
+  await keep('b', '3', { version: { ...version, dataId: 'earlier' } }, '');
+  const spared = 'it belongs to the admins';
+  assert.deepEqual(fates(), ['deleted', spared, 'deleted', spared]);
 });
