@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { closeSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rename, rm, stat, symlink } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, stat, statfs, symlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../../common/async/clock.ts';
@@ -17,6 +17,9 @@ import { backendSettings, type FileOf } from './backend.ts';
 import { findRestic } from './binary.ts';
 import { ResticError } from './failure.ts';
 import { type ProcessIo, ResticProcess } from './process.ts';
+
+const LOW_SPACE_BYTES = 512 * 1024 * 1024;
+const MIN_PACK_MIB = '4';
 
 export interface RunnerInit {
   /** For caches and temporary files. Its parent outlives a reboot. */
@@ -138,6 +141,7 @@ export class ResticRunner {
       const backend = backendSettings(access, fileOf);
       this.#binary ??= await findRestic(this.#searchPath);
       const PWD = alias && (await this.#link(alias, cwd));
+      const RESTIC_PACK_SIZE = scratch && (await packSizeFor(scratch));
       limit.signal.throwIfAborted();
       const options = Object.entries(files).map(([name, content]) => `${name}=${fileOf(content)}`);
       const result = new ResticProcess(this.#clock, {
@@ -148,6 +152,7 @@ export class ResticRunner {
           ...this.#environment(scratch ?? join(this.#init.dir, 'cache')),
           ...backend.env,
           PWD,
+          RESTIC_PACK_SIZE,
         },
         cwd,
         sshLog: backend.sshLog,
@@ -197,4 +202,10 @@ export class ResticRunner {
       NO_PROXY: proxy?.noProxy,
     };
   }
+}
+
+/** restic keeps a temporary pack for each connection: about 100 MiB in all, at its default size. */
+async function packSizeFor(scratch: string): Promise<string | undefined> {
+  const { bavail, bsize } = await statfs(scratch);
+  return bavail * bsize < LOW_SPACE_BYTES ? MIN_PACK_MIB : undefined;
 }
