@@ -1,10 +1,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { invalid } from '../../../common/base/errors.ts';
 import type { KeptCopyNode } from '../../../common/data/kept-copies.ts';
+import { TRANSFER_LIMITS } from '../../../common/limits/engine.ts';
 import type { KeptVolumes } from '../../../worker/index.ts';
 import type { SwarmNodeApi } from '../../api/index.ts';
 import { freeVolume } from '../../api/routes/data/free-volume.ts';
-import { readText } from '../data/node-session.ts';
+import { responseText } from '../response.ts';
 import { serveJob } from './job.ts';
 
 export type KeptRequest = {
@@ -26,7 +27,9 @@ export function serveKept(
   response: ServerResponse,
 ): Promise<void> {
   return serveJob(response, async ({ signal }) => {
-    const { step, args }: KeptRequest = JSON.parse(await readText(request));
+    const { step, args }: KeptRequest = JSON.parse(
+      await responseText(request, TRANSFER_LIMITS.record.max),
+    );
     const kept = await keptVolumes();
     const flush = () => node.flushVolumes();
     switch (step) {

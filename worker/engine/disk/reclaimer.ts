@@ -3,7 +3,7 @@ import { statfs } from 'node:fs/promises';
 import type { Logger } from '../../../common/log/logger.ts';
 import { isDiskFull } from '../../runtime/image/store/disk-full.ts';
 import { causesOf } from '../failure-reason.ts';
-import { usedPercent } from '../image/gc/policy.ts';
+import { usedPercent } from './used-percent.ts';
 
 const NEARLY_FULL_PERCENT = 90;
 

@@ -3,10 +3,11 @@ import { Mutex } from '../../../../common/async/semaphore.ts';
 import { TriggerLoop } from '../../../../common/async/trigger-loop.ts';
 import { errorMessage } from '../../../../common/base/errors.ts';
 import type { Reclaimer } from '../../disk/reclaimer.ts';
+import { usedPercent } from '../../disk/used-percent.ts';
 import type { FinishedLogs } from '../../logs/finished-logs.ts';
 import type { KeptLogs } from '../../logs/kept/kept-logs.ts';
 import { BuiltImages } from './built-images.ts';
-import { type ImageGcPolicy, usedPercent } from './policy.ts';
+import type { ImageGcPolicy } from './policy.ts';
 import { PulledImages } from './pulled-images.ts';
 import { imagesInUse, type RemovalComponents } from './removal.ts';
 

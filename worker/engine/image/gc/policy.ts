@@ -14,27 +14,12 @@ export interface ImageGcPolicy {
   readonly cacheMaxAgeMs: number;
 }
 
-/** Fields of statfs(2). */
-export interface DiskCounts {
-  readonly blocks: number;
-  readonly bfree: number;
-  readonly bavail: number;
-  readonly files: number;
-  readonly ffree: number;
-}
-
 export interface ImageFacts {
   readonly image: Pick<NamedImage, 'names' | 'pulled'>;
   /** A container has it, running or not. */
   readonly hasContainer: boolean;
   /** In ms since the epoch; 0 if not since the daemon started. */
   readonly usedAt: number;
-}
-
-/** The higher of `df`'s figures for space and for inodes, which some file systems do not count. */
-export function usedPercent({ bavail, bfree, blocks, ffree, files }: DiskCounts): number {
-  const percent = (used: number, free: number) => (used > 0 ? (100 * used) / (used + free) : 0);
-  return Math.max(percent(blocks - bfree, bavail), percent(files - ffree, ffree));
 }
 
 /** The images that may be collected as far as this node can tell, least recently used first. */
