@@ -13,3 +13,7 @@ export const FREE_OWN_SPACE: string =
 /** Caches are already evicted when this is shown, so it names what only a person may remove. */
 export const FREE_VOLUME_SPACE: string =
   'Remove old copies of volumes with "swarmctl volume kept --remove", or enlarge the disk. "swarmctl --cluster system df" shows what uses it.';
+
+/** No prune removes these images, and the containers of finished tasks block `rmi`. */
+export const FREE_REVISION_IMAGES: string =
+  'Stack revisions keep their built images for rollbacks, even after a prune. To give up old ones, an admin runs "swarmctl --cluster container prune --filter label=com.docker.swarm.task", finds them with "swarmctl --cluster images", and removes them with "swarmctl --cluster rmi ID".';

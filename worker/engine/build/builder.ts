@@ -13,7 +13,7 @@ import { withPortableSecretMounts } from '../../../common/docker/dockerfile/secr
 import { splitReference } from '../../../common/docker/images/reference.ts';
 import { ToolVersion } from '../../../common/formats/tool-version.ts';
 import type { Logger } from '../../../common/log/logger.ts';
-import { isDiskFull } from '../../runtime/image/store/disk-full.ts';
+import { explainDiskFull, isDiskFull } from '../../runtime/image/store/disk-full.ts';
 import type { Platform } from '../../runtime/image/store/types.ts';
 import { hasHeadroom, withHeadroom } from '../disk/headroom.ts';
 import type { Reclaimer } from '../disk/reclaimer.ts';
@@ -123,7 +123,7 @@ export class Builder implements BuilderApi, CollectedCache {
     if (!this.#isClean) await this.#buildah.run(['--version'], { tmpDir: this.#init.dir });
     return this.#contexts.receive(tar).catch((error: unknown) => {
       this.#trimLater();
-      throw error;
+      throw explainDiskFull('the build context', error);
     });
   }
 
@@ -137,7 +137,7 @@ export class Builder implements BuilderApi, CollectedCache {
     const { events, images, onBuildEnd, reclaimer } = this.#parts;
     const names = options.tags.map(nameOf);
     await reclaimer.reclaim(hasHeadroom);
-    const tmpDir = await mkdtemp(join(this.#init.dir, 'build-'));
+    const tmpDir = await mkdtemp(join(this.#init.dir, 'build-')).catch((error: unknown) => Promise.reject(explainDiskFull('the build', error)));
     try {
       const version = new ToolVersion(await this.#buildah.run(['--version'], { ...init, tmpDir }));
       const text = withPortableSecretMounts(
@@ -163,7 +163,7 @@ export class Builder implements BuilderApi, CollectedCache {
       // After a conflict, the client completes its context and builds again.
       if (!isSwarmError(error, 'SWM_CONFLICT'))
         for (const cached of contextsOf(inputs)) this.#contexts.release(cached);
-      throw error;
+      throw error instanceof FailedStep ? error : explainDiskFull('the build', error);
     } finally {
       this.#trimLater();
       await removePath(tmpDir);

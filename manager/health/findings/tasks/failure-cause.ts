@@ -2,7 +2,7 @@ import type { Culprit, FindingKind } from '../../../../common/api/health/finding
 import type { Advice } from '../../../../common/api/health/remedies.ts';
 import { socketAdviceIn } from '../../../../common/docker/containers/socket-sources.ts';
 import { advise, sentences } from '../../../../common/remedies/advise.ts';
-import { freeSpaceAdvice } from '../../../../common/remedies/disk-space.ts';
+import { FREE_REVISION_IMAGES, freeSpaceAdvice } from '../../../../common/remedies/disk-space.ts';
 import type { Remedy } from '../../../../common/remedies/remedy.ts';
 import type { Setting } from '../../../../common/remedies/settings.ts';
 import { settingName } from '../../../../common/remedies/settings.ts';
@@ -48,7 +48,7 @@ const OBSTACLES: Partial<
 > = {
   [TaskReason.DISK_FULL]: {
     text: 'the disk is full',
-    advice: freeSpaceAdvice(),
+    advice: `${freeSpaceAdvice()} ${FREE_REVISION_IMAGES}`,
   },
   [TaskReason.PORT_IN_USE]: {
     text: 'a host port is in use',

@@ -189,6 +189,8 @@ for word; do
     --build-context=*) echo "FROM \${word#*image://}";;
     --iidfile=*) printf sha256:new > "\${word#*=}";;
     --target=fail) echo 'Error: exit status 3' >&2; exit 3;;
+    --target=full) echo 'Error: writing blob: no space left on device' >&2; exit 125;;
+    --target=full-step) printf 'cp: No space left on device\\nError: exit status 3' >&2; exit 3;;
     --target=wait) echo waits; exec sleep 1000;;
     inspect) echo '{"rootfs":{"diff_ids":[]}}';;
   esac
@@ -285,6 +287,15 @@ echo "$@" >> ${dir}/calls
     );
     return text;
   };
+
+  it('explains a full disk, and keeps the exit code of a step', async () => {
+    const full = { code: 'SWM_RESOURCE_EXHAUSTED', hint: /for rollbacks.*--cluster rmi/ };
+    await assert.rejects(printedBy('FROM base', { target: 'full' }), {
+      ...full,
+      message: /^no disk space left on this node for the build/,
+    });
+    await assert.rejects(printedBy('FROM base', { target: 'full-step' }), { ...full, exitCode: 3 });
+  });
 
   it('refuses a base image that exists only for another platform', async () => {
     for (const base of ['single', 'local']) {

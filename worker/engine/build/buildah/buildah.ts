@@ -93,14 +93,14 @@ export class Buildah {
   }
 }
 
-function failure(problem: string): SwarmError {
+function failure(problem: string): Error {
   const said = reasonIn(problem);
   const [, code] = /exit status (\d+)$/.exec(said) ?? [];
   const reason = /exec format error/i.test(problem) ? `${said}. ${WRONG_PLATFORM}` : said;
-  const error = code === undefined ? invalid(reason) : new FailedStep(reason, Number(code));
-  // The reason of a failed step has only its exit code.
-  if (isDiskFull(problem)) error.cause = new Error('no space left on device');
-  return error;
+  // The full disk may show only in an earlier line than the reason.
+  const diskFull = isDiskFull(problem) ? new Error('no space left on device') : undefined;
+  if (code !== undefined) return new FailedStep(reason, Number(code), diskFull);
+  return diskFull ?? invalid(reason);
 }
 
 /** Its last line that is an error; else the last of all. */
