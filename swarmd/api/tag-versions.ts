@@ -6,11 +6,15 @@ export interface ReportedVersion extends TagVersion {
   readonly isFromManager: boolean;
 }
 
+/** `unknown` if a node or registry that may have the image gave no clear answer. */
+export type Presence = 'present' | 'absent' | 'unknown';
+
 /** The images of the other nodes. */
 export interface PeerImages {
   versions(tag: string): Promise<ReportedVersion[]>;
   /** By `name@digest`. */
   find(reference: string): Promise<DistributionInspect | undefined>;
+  presence(reference: string): Promise<Presence>;
 }
 
 export interface RankedDigest {

@@ -53,11 +53,24 @@ export async function lookUpTag(
     try {
       return { found: pinnedAs(image, await nodes(path)), error };
     } catch (onNodes) {
-      // A denial is a 404 too, but the nodes may pull with the service's stored login.
-      const isUnknown = isNotFound(cause) && error.includes('manifest unknown');
+      const isUnknown = isNotFound(cause) && isUnknownManifest(cause);
       return { error, isMissing: isUnknown && isNotFound(onNodes) };
     }
   }
+}
+
+/** A registry's denial is a 404 too, but the nodes may pull with another login. */
+export function isUnknownManifest(error: unknown): boolean {
+  return errorMessage(error).includes('manifest unknown');
+}
+
+/** A deploy tags a built image with this many hex digits of the hash of its inputs. */
+export const BUILD_TAG_LENGTH = 12;
+
+/** Whether a reference has the form that a deploy gives a built image. */
+export function mayBeBuilt(image: string): boolean {
+  const { tag, digest } = splitReference(image);
+  return digest !== undefined && tag?.length === BUILD_TAG_LENGTH && /^[0-9a-f]+$/.test(tag);
 }
 
 /** `current` is what the service has under the same tag. */

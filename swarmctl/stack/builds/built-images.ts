@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { ImageContext } from '../../../common/docker/build/inputs.ts';
-import type { PinnedImage } from '../../../common/docker/images/pin.ts';
+import { BUILD_TAG_LENGTH, type PinnedImage } from '../../../common/docker/images/pin.ts';
 import { splitReference } from '../../../common/docker/images/reference.ts';
 import { LINE_COMMENTS, readTextFile } from '../../../common/formats/text-file.ts';
 import { BUILD_LIMITS } from '../../../common/limits/image.ts';
@@ -70,8 +70,6 @@ export interface PlanOptions {
   readonly cache: InputCache;
 }
 
-const TAG_LENGTH = 12;
-
 export async function planBuild(
   build: ServiceBuild,
   deployed: PinnedImage | undefined,
@@ -132,7 +130,7 @@ async function readInputs(
   }
   // Without the values: viewers see the tag, and could test guesses against it.
   for (const { id } of build.secrets) hash.update(JSON.stringify(id));
-  return { main, directories, version: hash.digest('hex').slice(0, TAG_LENGTH) };
+  return { main, directories, version: hash.digest('hex').slice(0, BUILD_TAG_LENGTH) };
 }
 
 /** The additional contexts that are images. `tagOf` names the image of another build. */

@@ -39,6 +39,13 @@ export function peerImages(
     versions: (tag) => ask(tag, 'local=1&versions=1'),
     find: async (reference) =>
       (await ask(reference, 'local=1')).find(({ Digest }) => reference.endsWith(Digest))?.Image,
+    async presence(reference) {
+      const path = `/distribution/${reference}/json?local=1`;
+      const { answers, unreachable } = await call.askAll({ path }, nodes);
+      if (answers.some(({ status }) => status === 200)) return 'present';
+      const isCertain = unreachable.length === 0 && answers.every(({ status }) => status === 404);
+      return isCertain ? 'absent' : 'unknown';
+    },
   };
 }
 

@@ -155,7 +155,10 @@ export const stackRoutes: RouteGroup = (app, components) => {
     await checkUnreportedVolumes(request, `roll back stack ${decoded.name}`, (tx) =>
       restoredWorkloads(tx, decoded),
     );
-    return planToApi(components, await control.rollbackStack(decoded));
+    const { checkRollbackImages } = await import('./rollback-images.ts');
+    const warnings = await checkRollbackImages(components, request, decoded);
+    const plan = await control.rollbackStack(decoded);
+    return planToApi(components, { ...plan, warnings: [...plan.warnings, ...warnings] });
   });
 
   app.delete<ByName>('/stacks/:name', async (request, reply): Promise<Api.StackRemoval> => {
