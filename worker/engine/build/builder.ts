@@ -137,7 +137,9 @@ export class Builder implements BuilderApi, CollectedCache {
     const { events, images, onBuildEnd, reclaimer } = this.#parts;
     const names = options.tags.map(nameOf);
     await reclaimer.reclaim(hasHeadroom);
-    const tmpDir = await mkdtemp(join(this.#init.dir, 'build-')).catch((error: unknown) => Promise.reject(explainDiskFull('the build', error)));
+    const tmpDir = await mkdtemp(join(this.#init.dir, 'build-')).catch((error: unknown) =>
+      Promise.reject(explainDiskFull('the build', error)),
+    );
     try {
       const version = new ToolVersion(await this.#buildah.run(['--version'], { ...init, tmpDir }));
       const text = withPortableSecretMounts(

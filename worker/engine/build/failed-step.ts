@@ -6,7 +6,14 @@ export class FailedStep extends SwarmError {
   readonly exitCode: number;
 
   constructor(message: string, exitCode: number, diskFull?: Error) {
-    super(diskFull ? 'SWM_RESOURCE_EXHAUSTED' : 'SWM_INVALID_ARGUMENT', message, diskFull && { cause: diskFull, hint: `The step ran out of disk space. ${FREE_OWN_SPACE} ${FREE_REVISION_IMAGES}` });
+    super(
+      diskFull ? 'SWM_RESOURCE_EXHAUSTED' : 'SWM_INVALID_ARGUMENT',
+      message,
+      diskFull && {
+        cause: diskFull,
+        hint: `The step ran out of disk space. ${FREE_OWN_SPACE} ${FREE_REVISION_IMAGES}`,
+      },
+    );
     this.exitCode = exitCode;
   }
 }

@@ -68,7 +68,7 @@ export function predatesRestoreWarning(tx: ReadTx, volume: string): string | und
     .filter((one) => one?.state === State.MOVED && one.generation >= copy.generation);
   const isRestored = claim?.isRestored && stamp.generation - copy.generation > moves.length;
   if (!isRestored && descends(dataVersionOf(stamp), copy) !== 'no') return undefined;
-  return `the standby copy of ${volume} predates its last restore, import or adoption, so promoting it brings back the data from before that. To avoid this, import or restore again instead: "swarmctl backup ls ${volume}" lists the backups for "swarmctl backup restore"`;
+  return `the standby copy of ${volume} predates its last restore, import or adoption, so promoting it brings back the data from before that. To avoid this, import or restore again instead: "swarmctl backup ls ${volume}" lists the backups`;
 }
 
 /** The node is connected, and the store knows its volumes. */

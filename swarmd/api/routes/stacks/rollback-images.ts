@@ -44,10 +44,15 @@ export async function checkRollbackImages(
 function restoredBuilds(tx: ReadTx, { name, revision }: RollbackStackRequest): ContainerSpec[] {
   const stack = findStack(tx, name);
   if (!stack) return [];
-  const current = tx.find('service', { stack: name }).flatMap(({ spec }) => containersIn(spec?.task));
+  const current = tx
+    .find('service', { stack: name })
+    .flatMap(({ spec }) => containersIn(spec?.task));
   const inUse = new Set(current.map(({ image }) => image));
   const restored = contentOf(tx, rollbackTarget(stack, revision))
-    .entries.flatMap(({ service }) => [...(service?.preStart ?? []), ...containersIn(service?.spec?.task)])
+    .entries.flatMap(({ service }) => [
+      ...(service?.preStart ?? []),
+      ...containersIn(service?.spec?.task),
+    ])
     .filter(({ image }) => mayBeBuilt(image) && !inUse.has(image));
   return [...new Map(restored.map((one) => [one.image, one])).values()];
 }
@@ -89,7 +94,10 @@ async function presenceInRegistry(
   const auth = decodeRegistryAuth(pullOptions?.registryAuth ?? '');
   const overdue = deferred<never>();
   try {
-    await Promise.race([node.engine.images.distribution(image, auth, overdue.reject), overdue.promise]);
+    await Promise.race([
+      node.engine.images.distribution(image, auth, overdue.reject),
+      overdue.promise,
+    ]);
     return 'present';
   } catch (error) {
     return isSwarmError(error, 'SWM_NOT_FOUND') && isUnknownManifest(error) ? 'absent' : 'unknown';

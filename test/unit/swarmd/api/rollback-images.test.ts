@@ -18,7 +18,10 @@ async function deployed(status: number | undefined, ...images: string[]) {
   await setLevel(bench, 5);
   for (const [index, Image] of images.entries()) {
     const Spec = { Name: 'b_w', TaskTemplate: { ContainerSpec: { Image, Env: [`N=${index}`] } } };
-    const deploy = await call('POST', '/stacks/b/deploy', { Force: true, Spec: { Services: [{ Key: 'w', Spec }] } });
+    const deploy = await call('POST', '/stacks/b/deploy', {
+      Force: true,
+      Spec: { Services: [{ Key: 'w', Spec }] },
+    });
     assert.equal(deploy.status, 200, deploy.text);
   }
   const rollBack = (DryRun = false) => call('POST', '/stacks/b/rollback', { Revision: 1, DryRun });
