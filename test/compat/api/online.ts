@@ -423,6 +423,10 @@ async function removeObjects(node: RecordingClient): Promise<void> {
   await node.send('POST /containers/{box}/stop');
   await node.send('POST /containers/{box}/wait');
   await node.send('DELETE /images/{spare}');
+  // A prune spares the images of services and of running deploys, so it gets one of its own.
+  await node.must('POST /commit?container=box&repo=unused', { Labels: { unused: '' } });
+  const filters = encodeURIComponent(JSON.stringify({ dangling: ['false'], label: ['unused'] }));
+  await node.send(`POST /images/prune?filters=${filters}`);
   for (const kind of ['containers', 'networks', 'volumes', 'images', 'build', 'caches']) {
     await node.send(`POST /${kind}/prune`);
   }
