@@ -29,6 +29,9 @@ import {
   withOverride,
 } from './inventory.ts';
 
+/** A volume with a few small files can halve with any restore. */
+const MINOR_LOSS_BYTES = 1024 * 1024;
+
 type Select = (copy: KeptCopyObject, tx: ReadTx) => boolean;
 
 interface Measurements {
@@ -142,10 +145,9 @@ function assess(
   // A stale copy has only the containers of finished tasks, which go with it.
   if (own.hasContainers && !isStale(record.stamp)) return spared('a container uses it');
   if (live.bytes * 2 >= own.bytes || mayShrink(tx, record.volume)) return copy;
-  // Without a policy no alert notices a loss, and the list must not call the fuller copy redundant.
-  const isUnwatched = !copy.MayHaveUniqueWrites && !tx.get('protection', record.volume);
-  const fuller = isUnwatched
-    ? spared(withOverride(tx, claim, `the live copy ${copy.Live} has less than half its size`))
-    : copy;
-  return { ...fuller, MayHaveUniqueWrites: true };
+  // No alert notices a loss by an import, or without a policy. An emptied volume has been adopted by now.
+  const isMinor = copy.MayHaveUniqueWrites && own.bytes - live.bytes < MINOR_LOSS_BYTES;
+  if (isMinor || copy.Cause === 'emptied') return copy;
+  const reason = withOverride(tx, claim, `the live copy ${copy.Live} has less than half its size`);
+  return { ...spared(reason), MayHaveUniqueWrites: true };
 }

@@ -74,7 +74,8 @@ async function remove(
     context.err.write(`Not removing ${fullName(copy)}: ${reason}\n`);
   for (const copy of copies) if (copy.Spared) spare(copy, copy.Spared);
   const chosen = copies.filter(({ Spared }) => !Spared);
-  if (chosen.length === 0) return print(context, 'No kept copies to remove.');
+  if (chosen.length === 0)
+    return print(context, copies.length > 0 ? 'Nothing was removed.' : 'No kept copies to remove.');
   if (!yes) {
     if (!context.input.isTTY)
       throw new CliError(

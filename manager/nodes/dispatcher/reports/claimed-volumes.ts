@@ -1,7 +1,6 @@
 import { isBindName } from '../../../../common/data/volume-stamp.ts';
 import type { VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import { VolumeStamp_State as State } from '../../../../proto/gen/swarm/volumes.ts';
-import { currentCopyOf, isOnLostNode } from '../../../model/volumes/copy-state.ts';
 import { volumeNames } from '../../../model/volumes/holds.ts';
 import { firstTask, stableName, volumeMounts } from '../../../model/volumes/local-volumes.ts';
 import { isActive } from '../../../model/volumes/moves.ts';
@@ -17,9 +16,8 @@ export function claimedVolumes(tx: ReadTx, nodeId: string): string[] {
     const hasPolicy = tx.get('protection', volume)?.assigned !== undefined;
     if (stamp?.state !== State.MOVED)
       return formerOwners.length > 0 || wanted.has(volume) || hasPolicy;
-    // An old copy is the best that is left if the current one is lost.
-    const current = currentCopyOf(tx, claim);
-    return !claim.isReleased && (!current || isOnLostNode(tx, current));
+    // The current copy may have lost its files. Only `volume kept` checks that.
+    return !claim.isReleased;
   };
   const spared = tx.find('claim', { nodeId }).filter(isSpared);
   const moves = tx.find('move', { nodeId }).filter(isActive);

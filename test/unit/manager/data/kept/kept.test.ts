@@ -189,3 +189,10 @@ test('a stack owns the copies kept after a handover, and lists the earlier ones'
   const spared = 'it belongs to the admins';
   assert.deepEqual(fates(), ['deleted', spared, 'deleted', spared]);
 });
+
+test('a replaced copy is spared if an almost empty archive took its place', async (t) => {
+  const { context, first, keep, sizes } = await keptBench(t);
+  await keep('b', '1', {});
+  Object.assign(sizes, { a: 40e6, b: 142e6 });
+  await assert.rejects(removeKeptCopy(context, (await first()).ID), /less than half/);
+});

@@ -29,7 +29,7 @@ test('a slot waits while only the moved-away copy is known, which a prune spares
   assert.match(bench.places(), /is stale, and no node has reported the current copy/);
   assert.deepEqual(spared(), ['data']);
   await bench.report('b', { generation: 2 });
-  assert.deepEqual([bench.places(), spared()], ['db.1@b', []]);
+  assert.deepEqual([bench.places(), spared()], ['db.1@b', ['data']]);
 });
 
 test('a machine that joins again keeps its data, even before its old node is down', async (t) => {
