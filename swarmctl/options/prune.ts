@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import type { NodePruned } from '../../common/api/data/storage.ts';
 import { humanSize } from '../../common/formats/units.ts';
 import { filtersQuery } from '../client/client.ts';
 import { type Context, print } from '../output/context.ts';
@@ -51,8 +52,12 @@ export function addPrune<T>(parent: Command, context: Context, init: PruneInit<T
   return pruneCommand(parent, init).action(async (flags: PruneFlags) => {
     if (!(await confirmPrune(context, flags, init.warning(flags)))) return;
     const filters = [...(init.filters?.(flags) ?? []), ...flags.filter];
-    const answer = await context.api.post<T>(init.path, { query: filtersQuery(filters) });
+    const answer = await context.api.post<T & { Nodes?: readonly NodePruned[] }>(init.path, {
+      query: filtersQuery(filters),
+    });
     for (const line of init.report(answer)) print(context, line);
+    for (const { Error: reason, Name } of answer.Nodes ?? [])
+      if (reason) context.err.write(`WARNING: node ${Name} was not pruned: ${reason}\n`);
   });
 }
 

@@ -212,6 +212,7 @@ testCases('images', [
       '',
       'Total reclaimed space: 8MB',
     ],
+    stderr: ['WARNING: node w2 was not pruned: node w2 is down'],
   },
   {
     args: ['load', '-i', '/nonexistent.tar'],

@@ -134,6 +134,16 @@ testCases('volumes', [
     asked: ['POST /volumes/prune?filters={"all":{"true":true}}'],
     stdout: ['Deleted Volumes:', 'v1', '', 'Total reclaimed space: 10B'],
   },
+  {
+    args: ['volume', 'prune', '-f'],
+    routes: {
+      'POST /volumes/prune': {
+        json: { SpaceReclaimed: 0, Nodes: [{ Name: 'b', Error: 'it is down' }] },
+      },
+    },
+    stdout: /0B/,
+    stderr: ['WARNING: node b was not pruned: it is down'],
+  },
 ]);
 
 testCases('network prune', [
