@@ -1,3 +1,4 @@
+import { conflict } from '../../../common/base/errors.ts';
 import { contentOf } from '../../node-rpc/call-route.ts';
 import type { ClusterCall, NodeResponse } from '../../node-rpc/cluster-call.ts';
 import type { ClusterNode } from '../../node-rpc/nodes.ts';
@@ -5,7 +6,7 @@ import type { Candidate } from '../candidates.ts';
 import { candidatesOf } from '../candidates.ts';
 import type { ImageSummary } from './merge.ts';
 import { spellings } from './resolve.ts';
-import { serviceImages } from './service-images.ts';
+import { type ServiceImage, serviceImages } from './service-images.ts';
 
 /** An entry in the response to DELETE /images/{name}. */
 interface Removed {
@@ -48,6 +49,22 @@ export async function removeImage(
   const left = (await candidatesOf(call)).flatMap(({ facts }) => facts?.images ?? []);
   const said = removed.filter(({ Deleted }) => !left.some(({ id }) => id === Deleted));
   return [...new Map(said.map((one) => [JSON.stringify(one), one])).values()];
+}
+
+/** A stopped or scheduled service has no container that would protect its image, and no registry has it. */
+export function checkUnneeded(
+  name: string,
+  images: readonly Pick<ImageSummary, 'RepoTags' | 'RepoDigests'>[],
+  builds: readonly ServiceImage[],
+): void {
+  const tags = [...new Set(images.flatMap(({ RepoTags }) => RepoTags ?? []))];
+  if (tags.length > 1 && tags.some((tag) => spellings(tag).includes(name))) return;
+  const all = [...tags, ...images.flatMap(({ RepoDigests }) => RepoDigests ?? [])];
+  const user = builds.find(({ names }) => names.some((one) => all.includes(one)));
+  if (user)
+    throw conflict(
+      `unable to remove ${name} (must be forced): it is the current image of service ${user.service}`,
+    );
 }
 
 /**

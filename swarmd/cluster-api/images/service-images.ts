@@ -1,4 +1,6 @@
+import { mayBeBuilt } from '../../../common/docker/images/pin.ts';
 import type { ReadTx } from '../../../manager/index.ts';
+import { containersIn } from '../../../manager/index.ts';
 import { familiarNames } from '../../../worker/index.ts';
 import { imagesOf } from '../../api/service-images.ts';
 
@@ -15,6 +17,15 @@ export function serviceImages(tx: ReadTx): ServiceImage[] {
       service: service.spec?.annotations?.name || service.id,
       names: listedAs(image),
     })),
+  );
+}
+
+/** The built images of the services' current specs. */
+export function currentBuilds(tx: ReadTx): ServiceImage[] {
+  return [...tx.all('service')].flatMap(({ id, spec }) =>
+    containersIn(spec?.task)
+      .filter(({ image }) => mayBeBuilt(image))
+      .map(({ image }) => ({ service: spec?.annotations?.name || id, names: listedAs(image) })),
   );
 }
 

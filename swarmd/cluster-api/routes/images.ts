@@ -22,9 +22,9 @@ import { fanOut } from '../images/fan-out.ts';
 import { type ImageSummary, mergeImages } from '../images/merge.ts';
 import { peerImages } from '../images/peer-images.ts';
 import { pruneImages } from '../images/prune.ts';
-import { removeImage } from '../images/remove.ts';
+import { checkUnneeded, removeImage } from '../images/remove.ts';
 import { resolveImage } from '../images/resolve.ts';
-import { serviceImages } from '../images/service-images.ts';
+import { currentBuilds, serviceImages } from '../images/service-images.ts';
 import { meetsConstraint } from '../placement/placement.ts';
 import { parseRules, type Rule } from '../placement/rules.ts';
 
@@ -110,6 +110,12 @@ export function imageRoutes(app: FastifyInstance, components: ClusterRouteCompon
     const call = new ClusterCall(components, request);
     const name = request.params['*'];
     const having = await holders(call, name);
+    if (!new Query(request).flag('force'))
+      checkUnneeded(
+        name,
+        having.map(({ json }) => json as ImageSummary),
+        call.manager.readLocal(currentBuilds),
+      );
     return removeImage(call, name, withQuery(request, ''), having);
   });
 }

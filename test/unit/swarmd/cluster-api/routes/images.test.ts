@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SwarmError } from '../../../../../common/base/errors.ts';
-import { copiesWithoutTag } from '../../../../../swarmd/cluster-api/images/remove.ts';
+import {
+  checkUnneeded,
+  copiesWithoutTag,
+} from '../../../../../swarmd/cluster-api/images/remove.ts';
 import { nameToFetch, resolveImage } from '../../../../../swarmd/cluster-api/images/resolve.ts';
 import { call, create } from '../calls.ts';
 import { DISK_BYTES, testCluster } from '../cluster.ts';
@@ -145,4 +148,16 @@ test('untagged task copies are removed with the last tag, unless a service refer
   assert.deepEqual(copiesWithoutTag('app', both, [digest]), []);
   assert.deepEqual(copiesWithoutTag('app', [...both, having('c', 'app:v1')], []), []);
   assert.deepEqual(copiesWithoutTag('other', both, []), []);
+});
+
+test("a stopped service's built image is not removed, but a further tag of it is", () => {
+  const builds = [{ service: 'web', names: ['web:1'] }];
+  const removal =
+    (name: string, ...RepoTags: string[]) =>
+    () =>
+      checkUnneeded(name, [{ RepoTags, RepoDigests: [] }], builds);
+  assert.throws(removal('web:1', 'web:1'), /current image of service web/);
+  assert.throws(removal('4f2a91c0', 'web:1', 'web:latest'), /current image/);
+  assert.doesNotThrow(removal('web', 'web:1', 'web:latest'));
+  assert.doesNotThrow(removal('web:0', 'web:0'));
 });
