@@ -78,7 +78,10 @@ export class CleanupEpisodes {
   #handOver(): void {
     const { add, chance, deploy, pick } = this.#script;
     if (chance(0.6)) {
-      add({ kind: 'run-container', host: pick(HOSTS), volume: UPLOADS });
+      const host = pick(HOSTS);
+      // No manager can know of a volume that is created outside the cluster.
+      add({ kind: 'join', host });
+      add({ kind: 'run-container', host, volume: UPLOADS });
       add({ kind: 'remove-containers' });
       if (chance(0.5)) add({ kind: 'down' });
     } else {
