@@ -1,6 +1,6 @@
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import { mayBeBuilt } from '../../../common/docker/images/pin.ts';
 import type { ReadTx } from '../../../manager/index.ts';
-import { containersIn } from '../../../manager/index.ts';
 import { familiarNames } from '../../../worker/index.ts';
 import { imagesOf } from '../../api/service-images.ts';
 
