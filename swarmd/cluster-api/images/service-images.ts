@@ -1,5 +1,5 @@
-import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import { mayBeBuilt } from '../../../common/docker/images/pin.ts';
+import { containersIn } from '../../../common/workloads/tasks/containers.ts';
 import type { ReadTx } from '../../../manager/index.ts';
 import { familiarNames } from '../../../worker/index.ts';
 import { imagesOf } from '../../api/service-images.ts';

@@ -80,7 +80,7 @@ export class CleanupEpisodes {
     if (chance(0.6)) {
       const host = pick(HOSTS);
       // No manager can know of a volume that is created outside the cluster.
-      add({ kind: 'join', host });
+      add({ kind: 'join', host }, 2_500);
       add({ kind: 'run-container', host, volume: UPLOADS });
       add({ kind: 'remove-containers' });
       if (chance(0.5)) add({ kind: 'down' });
