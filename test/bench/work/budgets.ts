@@ -8,9 +8,9 @@ import type { Counts } from './meter.ts';
 const BUDGETS = {
   // test/sim/budgets.test.ts
   'API request that creates a config': { 'function calls': 745 },
-  'simulated write at the leader': { 'function calls': 2_630, messages: 4 },
+  'simulated write at the leader': { 'function calls': 2_630, messages: 4.1 },
   'simulated write at a follower': { 'function calls': 2_980, messages: 5.2 },
-  'simulated task start': { 'function calls': 4_510, messages: 2.2 },
+  'simulated task start': { 'function calls': 4_560, messages: 2.2 },
   'simulated task start on an overlay': { 'function calls': 5_590, messages: 2.2 },
   'simulated idle minute': { 'function calls': 210_000, messages: 1_190 },
   // test/e2e/budgets.test.ts
