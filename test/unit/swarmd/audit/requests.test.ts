@@ -29,7 +29,8 @@ const SERVICE = {
   TaskTemplate: { ContainerSpec: { Image: 'web:1', Env: [`A=${CANARY}`] } },
 };
 /** POST routes that change nothing. */
-const UNRECORDED = /\/(resize|wait|auth|tunnel)$|^\/services\/.*plan$|^\/stacks\/.*\/files$/;
+const UNRECORDED =
+  /\/(resize|wait|auth|tunnel|image-lease)$|^\/services\/.*plan$|^\/stacks\/.*\/files$/;
 
 async function audited(t: TestContext) {
   const [own, worker] = [await testLog(t), await testLog(t, { hostname: 'host2' })];
