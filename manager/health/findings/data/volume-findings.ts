@@ -22,8 +22,12 @@ export function moveFindings(context: Context, service: Service): Finding[] {
   const { tx } = context;
   if (volumeMounts(service.spec?.task).length === 0) return [];
   const { name } = serviceRef(service);
-  const isOwn = ({ fromNodeId, volumes: [volume = ''] }: VolumeMove) =>
-    tx.get('claim', claimId(fromNodeId, volume))?.owners.some((owner) => owner.service === name);
+  const isOwn = ({ fromNodeId, meta, volumes: [volume = ''] }: VolumeMove) => {
+    const claim = tx.get('claim', claimId(fromNodeId, volume));
+    // A move that ended before the volume was created was of an earlier one with its name.
+    const isEarlier = Number(meta?.updatedAt) < Number(claim?.meta?.createdAt);
+    return !isEarlier && claim?.owners.some((owner) => owner.service === name);
+  };
   const moves = [...tx.all('move')].filter(isOwn).sort(byLastWrite);
   const bySource = groupBy(moves, ({ fromNodeId, volumes }) => `${fromNodeId}/${volumes[0]}`);
   return [...bySource].flatMap(([about, attempts]) => {

@@ -63,6 +63,19 @@ test('a failed move is reported until it is repeated', async () => {
   ]);
 });
 
+test('a failed move is not reported for a later volume of that name', async () => {
+  const world = await pinnedWorld();
+  const fields = { id: 'm', phase: Phase.FAILED, volumes: ['data'], fromNodeId: 'a' };
+  const claim = world.store.view((tx) => tx.get('claim', 'a/data'))!;
+  await world.store.update((tx) => {
+    tx.create('move', VolumeMove.fromPartial(fields));
+    tx.remove('claim', claim.id);
+  });
+  await world.clock.advance(1_000);
+  await world.store.update((tx) => tx.create('claim', { ...claim, meta: undefined }));
+  assert.deepEqual(await world.summaries('web'), []);
+});
+
 test('a task among several copies is told to adopt one', async () => {
   const world = await webWorld({ pinsByDefault: true, spec: { task: spec } });
   await world.store.batch(['a', 'b'], (tx, node) => tx.create('claim', volumeRecord(node, 'data')));
