@@ -30,6 +30,7 @@ import { isActive } from '../../model/volumes/moves.ts';
 import { mayOverlap, namedMounts } from '../../model/volumes/named-mounts.ts';
 import { claimName } from '../../model/volumes/resolve-claim.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { failingService } from './failing-service.ts';
 
 const OVERRIDE = 'To remove it anyway, an admin runs:';
 
@@ -117,8 +118,12 @@ export function withOverride(tx: ReadTx, claim: VolumeClaim, reason: string): st
   return `${reason}. ${OVERRIDE} swarmctl volume rm ${claimName(tx, claim)}`;
 }
 
-/** Why the copy may be needed to get its volume back. */
-export function liveProblem(tx: ReadTx, record: KeptRecord): string | undefined {
+/** Why the copy may be needed to get its volume back. Without `now`, any running task counts as steady. */
+export function liveProblem(
+  tx: ReadTx,
+  record: KeptRecord,
+  now: number = Infinity,
+): string | undefined {
   const live = liveCopyOf(tx, record);
   if (!live?.stamp)
     return withOverride(tx, record.claim, `volume ${record.volume} has no live copy`);
@@ -129,7 +134,8 @@ export function liveProblem(tx: ReadTx, record: KeptRecord): string | undefined 
   if (isBusy(tx, live)) return `an operation on ${name} is under way`;
   if (unheardNodes(tx, live).length > 0) return `${name} may be outdated`;
   if (hasUnacceptedLoss(tx, live)) return `${name} was emptied: see "swarmctl why"`;
-  return undefined;
+  const service = failingService(tx, live, now);
+  return service && withOverride(tx, record.claim, `service ${service} has failed with ${name}`);
 }
 
 /** `sinceMs` is the node's answer, for a copy whose stamp has no time. */

@@ -35,6 +35,7 @@ const MINOR_LOSS_BYTES = 1024 * 1024;
 type Select = (copy: KeptCopyObject, tx: ReadTx) => boolean;
 
 interface Measurements {
+  readonly atMs: number;
   /** By claim ID. */
   readonly facts: Map<string, CopyFacts | null>;
   /** By node ID. */
@@ -99,7 +100,7 @@ async function measure(
       .flatMap((record) => [record.claim, liveCopyOf(tx, record) ?? []].flat())
       .filter(({ nodeId }) => !nodeProblem(tx, nodeId)),
   );
-  const measured: Measurements = { facts: new Map(), errors: new Map() };
+  const measured: Measurements = { atMs: context.clock.now(), facts: new Map(), errors: new Map() };
   const measureAll = async (own: readonly VolumeClaim[]): Promise<void> => {
     for (const { id, nodeId, volume } of new Set(own))
       measured.facts.set(id, await onNode(context, nodeId, (node) => node.measure(volume)));
@@ -127,7 +128,7 @@ function assessAll(
 function assess(
   tx: ReadTx,
   { id, claim }: KeptRecord,
-  { facts }: Measurements,
+  { atMs, facts }: Measurements,
   mounts: KeptMounts,
 ): KeptCopyObject | undefined {
   const [record, own] = [keptRecord(tx, tx.get('claim', claim.id)), facts.get(claim.id)];
@@ -135,7 +136,7 @@ function assess(
   const copy = {
     ...describeKept(tx, record, own?.sinceMs),
     Size: own && safeCount(own.bytes),
-    Spared: copyProblem(tx, record, mounts) ?? liveProblem(tx, record),
+    Spared: copyProblem(tx, record, mounts) ?? liveProblem(tx, record, atMs),
   };
   const live = facts.get(liveCopyOf(tx, record)?.id ?? '');
   const spared = (reason: string): KeptCopyObject => ({ ...copy, Spared: copy.Spared ?? reason });

@@ -131,7 +131,11 @@ async function importVolume(
   if (KeptAs) {
     const kept = `${Name.slice(0, Name.lastIndexOf('/'))}/${KeptAs}`;
     print(context, `The replaced files are kept as volume ${kept}.`);
-    print(context, `To remove it: swarmctl --cluster volume rm ${kept}`);
+    print(
+      context,
+      `To go back: swarmctl volume export ${kept} | swarmctl volume import --force --stop ${Name}`,
+    );
+    print(context, `To remove it: swarmctl volume kept --remove ${kept}`);
     print(context, 'To list all such copies: swarmctl volume kept');
   }
   for (const warning of Warnings) context.err.write(`WARNING: ${warning}\n`);

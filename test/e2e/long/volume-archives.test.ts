@@ -105,7 +105,7 @@ test('a kept volume is piped back, and the volume keeps its owner', { skip }, as
     /To remove it: (.* (\S+))/.exec(stdout) ?? assert.fail(stdout);
   await pipe(second);
   assert.equal(note(home), 'saved');
-  assert.equal((await sh(remove)).code, 0);
+  assert.equal((await sh(`${remove} --yes`)).code, 0);
 });
 
 test("a new service finds a volume imported onto the manager's own node", { skip }, async () => {

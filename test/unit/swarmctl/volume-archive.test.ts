@@ -50,7 +50,8 @@ for (const name of ['import', 'restore']) {
     assert.deepEqual(stdout.trim().split('\n'), [
       'Imported a/data.',
       'The replaced files are kept as volume a/data.replaced-1.',
-      'To remove it: swarmctl --cluster volume rm a/data.replaced-1',
+      'To go back: swarmctl volume export a/data.replaced-1 | swarmctl volume import --force --stop a/data',
+      'To remove it: swarmctl volume kept --remove a/data.replaced-1',
       'To list all such copies: swarmctl volume kept',
     ]);
     assert.equal(code, 0);

@@ -9,7 +9,7 @@ import { advise, alternatives } from '../../../../common/remedies/advise.ts';
 import { command } from '../../../../common/remedies/commands.ts';
 import type { Service, VolumeClaim } from '../../../../proto/gen/swarm/objects.ts';
 import { KeptCopy_Reason as Reason } from '../../../../proto/gen/swarm/volumes.ts';
-import { keptRecord, liveProblem } from '../../../data/kept/inventory.ts';
+import { keptRecord, liveCopyOf, liveProblem } from '../../../data/kept/inventory.ts';
 import { nodeName } from '../../../model/nodes/node-name.ts';
 import { usesOf } from '../../../model/volumes/claims.ts';
 import {
@@ -139,8 +139,10 @@ function keptVolume(tx: ReadTx, claim: VolumeClaim): Problem {
   const record = keptRecord(tx, claim);
   // `volume kept --remove` spares a copy that may be needed.
   const problem = record && liveProblem(tx, record);
+  const live = record && liveCopyOf(tx, record);
+  const undo = live && !isOnLostNode(tx, live) ? `: "${importCommand(tx, claim, live)}"` : '';
   const removal = problem
-    ? `It may be needed to recover the volume. To remove it anyway: "swarmctl --cluster volume rm ${name}".`
+    ? `It may be needed to recover the volume${undo}. To remove it anyway: "swarmctl --cluster volume rm ${name}".`
     : `To remove it: "swarmctl volume kept --remove ${name}".`;
   return {
     kind: 'volume-kept',

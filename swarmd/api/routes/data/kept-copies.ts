@@ -40,9 +40,13 @@ export const keptCopyRoutes: RouteGroup = (app, { node, clock, keptCopies }) => 
       [...names].find((name) => !found.has(name) && !isVisibleVolume(tx, clientOf(request), name)),
     );
     if (unknown !== undefined)
-      throw new SwarmError('SWM_NOT_FOUND', `no volume or kept copy is named ${unknown}`, {
-        hint: '"swarmctl volume kept" lists the kept copies.',
-      });
+      throw new SwarmError(
+        'SWM_NOT_FOUND',
+        `no ${unknown.includes('/') ? '' : 'volume or '}kept copy is named ${unknown}`,
+        {
+          hint: '"swarmctl volume kept" lists the kept copies.',
+        },
+      );
     const backups = await context.read((tx) => listKeptBackups(tx, clientOf(request)));
     return {
       ...copies,

@@ -15,6 +15,7 @@ import { volumesOfStack } from '../../../../../manager/data/records/stack-volume
 import { copyProblems } from '../../../../../manager/health/findings/data/copy-findings.ts';
 import { setHandedOver, setVolumeOwner } from '../../../../../manager/model/volumes/ownership.ts';
 import { lastCopyWarnings } from '../../../../../manager/nodes/membership/last-copies.ts';
+import { TaskState } from '../../../../../proto/gen/swarm/types.ts';
 import {
   KeptCause,
   KeptCopy,
@@ -195,4 +196,20 @@ test('a replaced copy is spared if an almost empty archive took its place', asyn
   await keep('b', '1', {});
   Object.assign(sizes, { a: 40e6, b: 142e6 });
   await assert.rejects(removeKeptCopy(context, (await first()).ID), /less than half/);
+});
+
+test('a copy is spared until its service runs steadily with the live copy', async (t) => {
+  const { bench, context, first, keep } = await keptBench(t);
+  await bench.create();
+  await keep('a', '1', {});
+  const task = bench.tasks()[0]!;
+  await bench.store.update((tx) =>
+    tx.update('task', { ...task, status: { ...task.status!, state: TaskState.FAILED } }),
+  );
+  await assert.rejects(removeKeptCopy(context, (await first()).ID), /service db has failed/);
+  await bench.run(7_000);
+  assert.deepEqual(bench.running(), ['db.1@a']);
+  assert.match((await first()).Spared ?? '', /has failed/);
+  await bench.run(120_000);
+  assert.equal((await first()).Spared, undefined);
 });
