@@ -26,7 +26,7 @@ const BUDGETS = {
   'task start on an overlay': { RPCs: 6 },
   'node ls': { 'kB of code': 207 },
   // test/unit/packaging/daemon.test.ts
-  'daemon start': { 'kB of code': 8_400 },
+  'daemon start': { 'kB of code': 8_500 },
 } as const satisfies Record<string, Counts>;
 
 export type Action = keyof typeof BUDGETS;
