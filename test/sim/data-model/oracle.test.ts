@@ -145,7 +145,7 @@ test('the standby copy of an emptied home must be kept, unless a running task ha
   assert.equal(await verdictOn(restarted, home, standby(5, 'b')), 'last copy');
 });
 
-test('after a second emptying, one of the two full copies is enough', async () => {
+test('after a second emptying, the first full copy must stay', async () => {
   const verdict = async (...remaining: Copy[]) => {
     const oracle = await emptied();
     await verdictOn(oracle, copy('n1', 2, 'b'), standby(2, 'b'), kept(10));
@@ -155,7 +155,7 @@ test('after a second emptying, one of the two full copies is enough', async () =
     return verdictOn(oracle, copy('n1', 1, 'c'), standby(1, 'c'), ...remaining);
   };
   assert.equal(await verdict(kept(10)), undefined);
-  assert.equal(await verdict(kept(9, 'b')), undefined);
+  assert.equal(await verdict(kept(9, 'b')), 'kept copy');
   assert.equal(await verdict(), 'last copy');
 });
 
