@@ -8,7 +8,7 @@ import { nodeRef } from '../describe.ts';
 
 /** Without `node`, for the node's own warning. */
 export function fullDiskAdvice(node?: string): string {
-  return `${node ? freeSpaceAdvice(node) : FREE_OWN_SPACE} Remove or scale down a service that fills the disk; "swarmctl container prune" on the node removes its finished tasks.`;
+  return `${node ? freeSpaceAdvice(node) : FREE_OWN_SPACE} Remove or scale down the service that fills the disk, or remove volumes; "swarmctl container prune" on the node removes its finished tasks.`;
 }
 
 const REPAIR_ADVICE =
