@@ -92,12 +92,12 @@ function dataOutcome(
   const [copy] = wanted.flatMap((task) => lostCopyOfTask(tx, task) ?? []);
   if (copy && awaited.has(copy.volume))
     return { State: 'waiting', Message: `waiting for volume ${copy.volume}` };
-  if (copy) return { State: 'blocked', Message: lostDataObstacle(copy).text };
+  if (copy) return { State: 'blocked', Message: lostDataObstacle(tx, copy).text };
   const unplaced = wanted.filter(({ nodeId }) => !nodeId);
   const tasks = service.cronStatus ? [firstTask(service)] : unplaced;
   const volumes = tasks.flatMap((task) => taskVolumes(tx, task));
   const lost = volumes.find(({ name, claim }) => claim && isLostData(claim) && !awaited.has(name));
-  if (lost?.claim) return { State: 'blocked', Message: lostDataObstacle(lost.claim).text };
+  if (lost?.claim) return { State: 'blocked', Message: lostDataObstacle(tx, lost.claim).text };
   const volume = volumes.find(({ name }) => awaited.has(name));
   return volume && { State: 'waiting', Message: `waiting for volume ${volume.name}` };
 }

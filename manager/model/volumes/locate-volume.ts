@@ -98,7 +98,7 @@ function atCopy(tx: ReadTx, { policy, name }: TaskVolume, claim: VolumeClaim): V
   if (isLostData(claim)) {
     // A restored store may have missed the end of the recovery.
     const [restored] = rivalsOf(tx, claim).filter((rival) => !isLostData(rival));
-    return blocked(copies, lostDataObstacle(claim, restored && claimName(tx, restored)));
+    return blocked(copies, lostDataObstacle(tx, claim, restored && claimName(tx, restored)));
   }
   const node = tx.get('node', claim.nodeId);
   const isLost = isOnLostNode(tx, claim);

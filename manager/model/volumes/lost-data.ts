@@ -5,6 +5,7 @@ import { advise } from '../../../common/remedies/advise.ts';
 import { command } from '../../../common/remedies/commands.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
 import type { ReadTx } from '../../store/types.ts';
+import { homeCopies } from './copies/snapshot-group.ts';
 import { copyState } from './copy-state.ts';
 import type { DataObstacle } from './obstacles.ts';
 import { dataObstacle, describeData } from './obstacles.ts';
@@ -31,7 +32,11 @@ export function isAwaited(claim: VolumeClaim): boolean {
 }
 
 /** `rival` names a copy in this cluster that the same slot has used. */
-export function lostDataObstacle({ id, volume, stamp }: VolumeClaim, rival?: string): DataObstacle {
+export function lostDataObstacle(
+  tx: ReadTx,
+  { id, volume, stamp, owners }: VolumeClaim,
+  rival?: string,
+): DataObstacle {
   const problem = `${describeData(volume)} was lost with the former cluster`;
   const release = command('release-volume', id);
   if (rival)
@@ -45,6 +50,12 @@ export function lostDataObstacle({ id, volume, stamp }: VolumeClaim, rival?: str
     return dataObstacle(
       problem,
       advise`create it with its driver options, then go on with ${release}`,
+    );
+  // A restore replaces only the home, so it would roll back another slot and leave this one waiting.
+  if (owners.length > 0 && !homeCopies(tx, volume).some((home) => home.id === id))
+    return dataObstacle(
+      `${problem}, and backups do not cover this task's separate copy`,
+      advise`start empty with ${release}`,
     );
   return dataObstacle(problem, advise`restore it from a backup, or start empty with ${release}`);
 }

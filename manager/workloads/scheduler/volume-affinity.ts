@@ -74,7 +74,7 @@ export function volumeAffinity(tx: ReadTx, task: Task): VolumeAffinity {
     .map(awaitingRestore)
     .at(0);
   const lost = lostCopyOfTask(tx, task);
-  let cause = lost && lostDataObstacle(lost);
+  let cause = lost && lostDataObstacle(tx, lost);
   for (const { volume, location } of located) {
     const { kind, copies } = location;
     if (kind === 'blocked') cause ??= location.reason;

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseNode } from '../../../../../manager/data/operations/sources/restore/placement.ts';
 import { currentLosses } from '../../../../../manager/data/recovery/unrestored.ts';
+import { withReplicas } from '../../../../../manager/model/services/autoscale.ts';
 import { BackupRun_Phase as Phase } from '../../../../../proto/gen/swarm/backups.ts';
+import {
+  MountDefault_Rule as Rule,
+  VolumeDefaults,
+} from '../../../../../proto/gen/swarm/volumes.ts';
 import { volumeRecord } from '../../health/findings/volume-record.ts';
 import { backup, LostWorld } from './lost-world.ts';
 
@@ -75,4 +80,20 @@ test('each per-node copy gets its own backup, and a node of its own: that of its
   assert.deepEqual(losses(world), []);
   world.tables.claim.delete('lost-alpha/data');
   assert.deepEqual(losses(world), ['lost-alpha/data true']);
+});
+
+test("a further replica is not told to restore, which would replace the first one's data", () => {
+  const world = new LostWorld();
+  world.service('db', ['data']);
+  const db = world.tx.get('service', 'db')!;
+  const volumeDefaults = VolumeDefaults.fromPartial({
+    mounts: [{ source: 'data', rule: Rule.PIN_FIRST }],
+  });
+  world.tables.service.set({ ...db, spec: withReplicas(db.spec!, 2), volumeDefaults });
+  world.node('b', 'beta');
+  world.task('db', { id: 'second', slot: 2, nodeId: 'b' });
+  world.tables.claim.set(volumeRecord('b', 'data', { owners: [{ service: 'db', slot: 2 }] }));
+  world.recover([]);
+  assert.match(world.obstacle('db'), /restore it from a backup/);
+  assert.match(world.obstacle('second'), /copy: start empty with .*release lost-beta\/data/);
 });
