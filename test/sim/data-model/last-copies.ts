@@ -15,6 +15,8 @@ export class LastCopies {
   /** Each matches the copies that a request named. Nodes may delete them much later. */
   readonly #named: ((copy: Copy) => boolean)[] = [];
   #seen: readonly Copy[] = [];
+  /** The accesses since the last look at the disks. */
+  #recent: Access[] = [];
 
   constructor(fail: Fail) {
     this.#fail = fail;
@@ -22,6 +24,7 @@ export class LastCopies {
 
   onAccess(access: Access): void {
     this.#emptyings.onAccess(access);
+    this.#recent.push(access);
   }
 
   /** A mishap destroys the copies that `isHit` matches. The others are still judged. */
@@ -58,7 +61,10 @@ export class LastCopies {
         return;
       }
       case 'down': {
-        const origins = before.filter(({ volume }) => isOfStack(volume)).map((one) => one.origin);
+        // Tasks write until the command has stopped them, also to a volume that was empty before it.
+        const origins = [...before, ...this.#recent]
+          .filter(({ volume }) => isOfStack(volume))
+          .map((one) => one.origin);
         this.#named.push(({ kind, origin }) => kind !== 'backup' && origins.includes(origin));
       }
     }
@@ -84,6 +90,7 @@ export class LastCopies {
     }
     this.#checkKept(copies.filter(isKept));
     this.#seen = copies;
+    this.#recent = [];
   }
 
   #checkKept(kept: readonly Copy[]): void {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { everyContainerCommand } from './container-commands.ts';
 import { simulate } from './simulate.ts';
 import type { Step, Workload } from './steps.ts';
-import { DB, DUMP, PG, REPORT, SCRATCH, SIDECAR, SOLO, WIKI } from './workloads.ts';
+import { DB, DUMP, FILES, PG, REPORT, SCRATCH, SIDECAR, SOLO, WIKI } from './workloads.ts';
 
 export type Scripted = Step['operation'] & { readonly delayMs?: number };
 
@@ -311,4 +311,40 @@ scenario(
     { kind: 'remove-volume', host: 'n1', volume: 'app_vol', checksSpecs: true, delayMs: 2_500 },
   ],
   730015,
+);
+
+scenario(
+  'replicas whose own copies had no backup run after a disaster, once those are released',
+  [
+    { kind: 'create', workload: SOLO },
+    { kind: 'back-up-volume', volume: 'ext', delayMs: 1_000 },
+    { kind: 'scale', service: SOLO.name, replicas: 3, delayMs: 300 },
+    { kind: 'backup', delayMs: 2_500 },
+    { kind: 'disaster', delayMs: 1_000 },
+  ],
+  731603,
+);
+
+scenario(
+  'stack down --volumes also deletes what an emptied volume gets while its task stops',
+  [
+    {
+      kind: 'deploy',
+      file: { services: [DB], version: 2, order: 'start-first' },
+      prune: true,
+      delayMs: 50,
+    },
+    {
+      kind: 'deploy',
+      file: { services: [DB, FILES], version: 3, order: 'start-first' },
+      prune: false,
+      delayMs: 1_000,
+    },
+    { kind: 'leave', host: 'n1', removesNode: false, delayMs: 1_000 },
+    { kind: 'join', host: 'n1', delayMs: 1_000 },
+    { kind: 'standby', volume: 'app_vol', delayMs: 8_000 },
+    { kind: 'empty', host: 'n1', volume: 'app_vol', delayMs: 0 },
+    { kind: 'down', delayMs: 50 },
+  ],
+  731935,
 );

@@ -1,4 +1,4 @@
-import { type Datasets, hostsOf } from './datasets.ts';
+import { copiesOf as copiesOfData, type Datasets, hostsOf } from './datasets.ts';
 import type { Copy } from './driver.ts';
 import { contains, forkNumber } from './forks.ts';
 import type { Rewinds } from './rewinds.ts';
@@ -56,6 +56,8 @@ export class Responses {
     const unheard = /(\S+) may have a newer copy on .*: start the node/.exec(message)?.[1];
     const asksForDecision = unheard ?? /volume (release|adopt)|which is down/.test(message);
     if (asksForDecision && named.some((one) => this.#isGone(one, copies))) return 'wait';
+    const lost = this.#unrestorableCopy(message, named, all);
+    if (lost) return { kind: 'release', copy: lost };
     // A manager must assume that a task has written, if its node left before reporting on it.
     const [, unused = '', node] =
       /([\w./-]+) is on (\S+), which (?:is down|was removed)/.exec(message) ?? [];
@@ -93,6 +95,21 @@ export class Responses {
     // A volume that tasks have only read has no dataset.
     const wasHit = this.#hasLostCluster || this.#rewinds.volumes.has(volume);
     return all.some(({ isGivenUp }) => isGivenUp) || (wasHit && all.length === 0);
+  }
+
+  /** A lost copy of which no backup exists, such as that of a further replica. Only its release ends the wait. */
+  #unrestorableCopy(
+    message: string,
+    named: readonly string[],
+    copies: readonly Copy[],
+  ): string | undefined {
+    const [, host, volume = ''] = /volume release lost-(n\d)\/([\w./-]+)/.exec(message) ?? [];
+    if (!this.#hasLostCluster || !named.includes(volume)) return undefined;
+    const lost = this.#datasets
+      .named(volume)
+      .findLast((data) => data.host === host && data.isGivenUp);
+    const isGone = lost && copiesOfData(lost, copies).length === 0;
+    return isGone ? `lost-${host}/${volume}` : undefined;
   }
 
   /** The message must offer both ways out, if there is a newer copy. The user tries that first. */
