@@ -60,13 +60,20 @@ export class SimRestic {
     ]);
   }
 
-  /** The host's disk was replaced. */
-  forgetJobsOf({ name, engine }: SimWorker): void {
-    for (const [key, state] of this.#jobs) {
-      if (!key.startsWith(`${name}/`)) continue;
-      state.staged = [];
-      state.lost = [...state.installed].filter((volume) => !engine.volumes.contents.has(volume));
+  /** Returns what writes the image back. The record of an install is on the disk, so later ones are lost. */
+  imageOf({ name }: SimWorker): () => void {
+    const image = new Map<string, string[]>();
+    for (const [key, { installed, lost }] of this.#jobs) {
+      const recorded = [...installed].filter((volume) => !lost?.includes(volume));
+      image.set(key, recorded);
     }
+    return () => {
+      for (const [key, state] of this.#jobs) {
+        if (!key.startsWith(`${name}/`)) continue;
+        state.staged = [];
+        state.lost = [...state.installed].filter((volume) => !image.get(key)?.includes(volume));
+      }
+    };
   }
 
   executorFor(caller: SimProcess): BackupExecutor {

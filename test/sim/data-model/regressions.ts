@@ -348,3 +348,21 @@ scenario(
   ],
   731935,
 );
+
+scenario(
+  'a restore installs again when a disk image undoes its install',
+  [
+    {
+      kind: 'deploy',
+      file: { services: [DB, FILES], version: 2, order: 'start-first' },
+      prune: true,
+    },
+    { kind: 'backup-policy', volume: 'app_vol', keep: 1, delayMs: 6_000 },
+    { kind: 'back-up-volume', volume: 'app_vol', delayMs: 1_000 },
+    { kind: 'stop', service: DB.name, delayMs: 8_000 },
+    { kind: 'image', host: 'n1', delayMs: 2_500 },
+    { kind: 'restore-volume', volume: 'app_vol', delayMs: 1_000 },
+    { kind: 'rewind', host: 'n1', delayMs: 0 },
+  ],
+  732617,
+);

@@ -57,12 +57,14 @@ export class SimDisks {
   #imageOf(worker: SimWorker): () => void {
     const { standbys, restic, transfers } = this.#cluster;
     const writeBack = worker.image();
+    const writeBackJobs = restic.imageOf(worker);
     const copies = new Map(standbys.on(worker));
     return () => {
       writeBack();
+      writeBackJobs();
       standbys.on(worker).clear();
       for (const [volume, copy] of copies) standbys.on(worker).set(volume, copy);
-      for (const jobs of [standbys, restic, transfers]) jobs.forgetJobsOf(worker);
+      for (const jobs of [standbys, transfers]) jobs.forgetJobsOf(worker);
     };
   }
 }
