@@ -11,7 +11,7 @@ import {
   volumeOf,
 } from './steps.ts';
 import { DataViolation } from './violation.ts';
-import { WORKLOADS } from './workloads.ts';
+import { WEB, WORKLOADS } from './workloads.ts';
 
 export interface ScenarioRunComponents {
   readonly driver: Driver;
@@ -261,6 +261,9 @@ export class ScenarioRun {
   }
 
   async #isStuck({ name, replicas, reasons }: ServiceState): Promise<boolean> {
+    // Its replicas share one volume, so a scale-down may leave any of their slots.
+    const active = [...this.#components.oracle.active].filter((one) => one.startsWith(`${name}.`));
+    if (name === WEB.name && active.length === replicas) return false;
     for (let slot = 1; slot <= replicas; slot++) {
       if (this.#components.oracle.active.has(`${name}.${slot}`)) continue;
       if (!(await this.#mayWait(reasons, volumesOf(name, slot)))) return true;
