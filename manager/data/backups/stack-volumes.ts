@@ -46,7 +46,7 @@ export function skippedVolumesOf(tx: ReadTx, stack: string): string[] {
   );
 }
 
-/** The volumes for which the stack's services declare a backup policy, whoever owns them. */
+/** The volumes for which the stack's services declare a backup policy, regardless of their owner. */
 function declaredVolumesOf(tx: ReadTx, stack: string): string[] {
   return tx
     .find('service', { stack })

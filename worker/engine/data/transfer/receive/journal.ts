@@ -20,7 +20,7 @@ import {
   type ProbeAnswer,
 } from '../frames.ts';
 import { answerProbe } from '../pages.ts';
-import { BACKGROUND_HEADROOM, checkingSpace, checkSpace } from '../space.ts';
+import { BACKGROUND_HEADROOM, checkingSpace, checkSpace, NO_GROWTH } from '../space.ts';
 import { dataPath, indexPath, type StagedIndex } from '../staged-index.ts';
 import type { TreeSize } from '../tree-summary.ts';
 import { TreeWriter } from '../tree-writer.ts';
@@ -39,14 +39,13 @@ export async function* receiveStandby(
   { dir, journal, volume }: StandbyPass,
   frames: AsyncIterable<Buffer>,
 ): AsyncGenerator<PassReport, TreeSize> {
-  const nothing = { bytes: 0, files: 0 };
   const subject = `the standby copy of ${volume}`;
   const input = checkingSpace(frames, () =>
-    checkSpace(statfsSync(dir), subject, nothing, BACKGROUND_HEADROOM),
+    checkSpace(statfsSync(dir), subject, NO_GROWTH, BACKGROUND_HEADROOM),
   );
   if (journal) return yield* spoolJournal(dir, journal, input);
   yield* receiveChanges(dir, input);
-  return nothing;
+  return NO_GROWTH;
 }
 
 /** Can be interrupted and repeated: each path has one change, which does not depend on its result. */
