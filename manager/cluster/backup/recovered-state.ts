@@ -15,10 +15,11 @@ export function markVolumesUnreported(tables: Tables): void {
   for (const task of [...tasks.values()]) {
     const placement = task.volumePlacement;
     if (!placement || stateOf(task) >= TaskState.RUNNING) continue;
-    // The task may have run since, so it must not create a volume again. If rejected, it is placed anew.
+    // The task may be running by now. Otherwise its node rejects it, since its data may be elsewhere.
     const pinned = placement.volumes.filter(({ isPinned }) => isPinned).map(({ name }) => name);
     const required = [...new Set([...placement.required, ...pinned])];
-    tasks.set({ ...task, volumePlacement: { ...placement, required } });
+    if (required.length > 0)
+      tasks.set({ ...task, volumePlacement: { ...placement, required, predatesRestore: true } });
   }
 }
 

@@ -366,3 +366,19 @@ scenario(
   ],
   732617,
 );
+
+scenario(
+  'a task that a restored store has as unstarted waits for a missed promotion',
+  [
+    deploy([DB]),
+    { kind: 'standby', volume: 'app_vol', delayMs: 8_000 },
+    { kind: 'container', command: 'kill', of: 'current', host: 'n1', delayMs: 300 },
+    { kind: 'backup', delayMs: 0 },
+    { kind: 'power-off', host: 'n1', delayMs: 6_000 },
+    { kind: 'promote', volume: 'app_vol', delayMs: 6_000 },
+    { kind: 'power-off', host: HOME, delayMs: 4_000 },
+    { kind: 'recover', delayMs: 6_000 },
+    { kind: 'power-on', host: 'n1', delayMs: 6_000 },
+  ],
+  733068,
+);

@@ -122,6 +122,7 @@ export class TaskVolumes {
     start: () => Promise<unknown>,
   ): Promise<void> {
     this.#checkUnstarted(task.id);
+    this.#checkPlacement(task.id);
     const uses = usesOf(task, container);
     if (uses.length === 0 && container.mounts.length === 0 && !task.spec?.sidecars)
       return void (await start());
@@ -197,6 +198,17 @@ export class TaskVolumes {
       throw refusal(TaskReason.HOST_REBOOTED, message);
     }
     this.#unstarted.delete(id);
+  }
+
+  /** A restored store may have missed a promotion. Only a new task waits for the nodes that know of it. */
+  #checkPlacement(id: string): void {
+    const { assignedTask, engine } = this.#components;
+    if (!assignedTask(id)?.volumePlacement?.predatesRestore) return;
+    if (engine.list(id).some(({ state }) => state.status !== 'created')) return;
+    throw refusal(
+      TaskReason.DATA_UNAVAILABLE,
+      "the task was placed before the cluster's state was restored: wait for its replacement",
+    );
   }
 
   /** Stamps bind sources, and creates the slot volumes that the image no longer declares. */
