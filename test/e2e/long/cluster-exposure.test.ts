@@ -116,7 +116,7 @@ describe('a cluster on public addresses', { skip: noLab }, () => {
       ],
     );
     assert.match(output, /WARNING: vm1: port 9323\/tcp .*\n.*\n.*metrics-addr/);
-    await swarmctl(/PostgreSQL.*?`swarmctl ([^`]+)`/s.exec(output)?.[1] ?? '');
+    await swarmctl(/PostgreSQL.*?"swarmctl ([^"]+)"/s.exec(output)?.[1] ?? '');
     assert.doesNotMatch(await cluster(laptop, 'check'), /5432/);
   });
 

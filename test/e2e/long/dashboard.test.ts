@@ -450,7 +450,10 @@ test('secrets, images, backups and users have pages', { skip }, async () => {
   );
   await tab.shows('[aria-label="Table of runs"]', /backup of \S+database\s+completed/);
   await tab.press(`${PORTAL}_database`);
-  await tab.shows('[aria-label="Table of backups"]', /database\s+[0-9a-f]{8}\s/);
+  await tab.shows(
+    '[aria-label="Table of backups"]',
+    /database\s+manual, kept until at least \S+\s+[0-9a-f]{8}\s/,
+  );
   await inspect('long-backups-of-volume');
 
   const name = 'alexandra.konstantinopoulos-support';
