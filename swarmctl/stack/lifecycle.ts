@@ -78,10 +78,14 @@ export async function applyActions(
     if (isLate || (open.length > 0 && open.every(isHopeless)))
       throw await failure(
         context,
-        open,
+        open.map((member) => (isHopeless(member) ? member : timedOut(member))),
         members.filter(({ Key }) => !sent.has(Key)),
       );
   }
+}
+
+function timedOut(member: StackMember): StackMember {
+  return { ...member, Message: `timed out: ${member.Message ?? member.State}` };
 }
 
 async function failure(
@@ -92,10 +96,8 @@ async function failure(
   const lines: string[] = [];
   for (const member of failed) {
     const { State, Message = State } = member;
-    const cause = State === 'failed' ? Message : `timed out: ${Message}`;
-    lines.push(
-      ...(await failureLines(context, await examine(context, { ...member, Message: cause }))),
-    );
+
+    lines.push(...(await failureLines(context, await examine(context, { ...member, Message }))));
   }
   if (skipped.length > 0)
     lines.push(escapeLine(`Left as they were: ${skipped.map(({ Key }) => Key).join(', ')}.`));
