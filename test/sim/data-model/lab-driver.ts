@@ -12,6 +12,7 @@ import {
   serviceArguments,
   standaloneArguments,
 } from './lab-specs.ts';
+import { isKept } from './last-copies.ts';
 import { HOSTS, type Operation, retentionOf, STACK } from './steps.ts';
 import { BIND_SOURCE, groupOf } from './workloads.ts';
 
@@ -79,7 +80,8 @@ export class LabDriver implements Driver {
     const copies: Copy[] = [];
     for (const { host, volume, path } of await this.#volumes())
       copies.push(copyOf('volume', host, volume, await readLog(`${path}/log`)));
-    return copies;
+    // A kept volume is empty before its files are renamed into it, and while it is being removed.
+    return copies.filter((copy) => copy.length > 0 || !isKept(copy));
   }
 
   async services(): Promise<ServiceState[]> {

@@ -100,7 +100,10 @@ export class LastCopies {
         this.#named.some((matches) => matches(old))
       )
         continue;
-      this.#fail('kept copy', `${describeCopy(old)} is gone, and no kept copy has the same files`);
+      this.#fail(
+        'kept copy',
+        `${describeCopy(old)} is gone, and no kept copy has the same ${old.length} writes`,
+      );
     }
   }
 
@@ -111,7 +114,7 @@ export class LastCopies {
   }
 }
 
-function isKept({ kind, volume }: Copy): boolean {
+export function isKept({ kind, volume }: Copy): boolean {
   return kind === 'volume' && volume.includes('.replaced-');
 }
 
