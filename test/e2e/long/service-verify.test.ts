@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { image, Lab, noLab } from '../lab.ts';
+import type { TaskObject } from '../../../common/api/docker/objects.ts';
+import { image, Lab, lines, noLab } from '../lab.ts';
 
 const skip = noLab;
 const MANAGER = 'manager';
@@ -20,22 +21,33 @@ const swarmctl = (line: string, ...rest: string[]) =>
 const create = (flags: string, script: string) =>
   swarmctl(`service create --init ${flags}`, image('busybox'), 'sh', '-c', script);
 
-/** The period that a successful command announced first. */
-function verifySeconds({ code, stdout, stderr }: Awaited<ReturnType<typeof swarmctl>>): number {
+/** The command announces what is left of the period, which a late poll shortens. */
+async function assertVerified(name: string, seconds: number, command: ReturnType<typeof swarmctl>) {
+  const { code, stdout, stderr } = await command;
+  const endedAt = Date.now();
   assert.equal(code, 0, stderr);
-  return Number(/verify: Waiting (\d+) seconds/.exec(stdout)?.[1]);
+  for (const [line, left] of stdout.matchAll(/verify: Waiting (\d+) seconds/g))
+    assert.ok(Number(left) <= seconds, `${name}: ${line}`);
+  const ids = lines((await swarmctl(`service ps -q ${name}`)).stdout);
+  const tasks: TaskObject[] = JSON.parse((await swarmctl('inspect --type task', ...ids)).stdout);
+  for (const { Status } of tasks)
+    assert.ok(endedAt - Date.parse(Status.Timestamp) >= seconds * 1_000, `${name} ended early`);
 }
 
 test('ready tasks are verified for 2 s, others for the monitor period', { skip }, async () => {
-  const results = await Promise.all([
-    create('--name listens --publish 8080:80', SERVER),
-    create('--name healthy --health-cmd true --health-interval 200ms', SERVER),
-    create('--name unchecked', SERVER),
-    create('--name wrong-port --publish 8081:81', SERVER),
-    create('--name monitored --publish 8082:80 --update-monitor 3s', SERVER),
-  ]);
-  assert.deepEqual(results.map(verifySeconds), [2, 2, 5, 5, 3]);
-  assert.equal(verifySeconds(await swarmctl('service scale listens=2')), 2);
+  const cases = [
+    ['listens', 2, ' --publish 8080:80'],
+    ['healthy', 2, ' --health-cmd true --health-interval 200ms'],
+    ['unchecked', 5, ''],
+    ['wrong-port', 5, ' --publish 8081:81'],
+    ['monitored', 3, ' --publish 8082:80 --update-monitor 3s'],
+  ] as const;
+  await Promise.all(
+    cases.map(([name, seconds, flags]) =>
+      assertVerified(name, seconds, create(`--name ${name}${flags}`, SERVER)),
+    ),
+  );
+  await assertVerified('listens', 2, swarmctl('service scale listens=2'));
 });
 
 test('a task that listens and then crashes does not count as converged', { skip }, async () => {
