@@ -2,14 +2,18 @@
 
 import { SwarmError } from '../../../common/base/errors.ts';
 import type { VolumeClaim } from '../../../proto/gen/swarm/objects.ts';
+import { TaskState } from '../../../proto/gen/swarm/types.ts';
 import { KeptCause, VolumeStamp_State as State } from '../../../proto/gen/swarm/volumes.ts';
 import { nodeName } from '../../model/nodes/node-name.ts';
+import { occupies } from '../../model/tasks/tasks.ts';
 import { coverAllCopies } from '../../model/volumes/access.ts';
 import {
   claimVolume,
+  disown,
   includesOwner,
   markSuperseded,
   restamp,
+  tasksUsing,
   updateClaim,
   usesOf,
   without,
@@ -31,6 +35,7 @@ import {
   rivalsOf,
   stampOf,
 } from '../../model/volumes/copy-state.ts';
+import { slotOf } from '../../model/volumes/holds.ts';
 import { firstTask } from '../../model/volumes/local-volumes.ts';
 import { hasWriter, isScaledDown, mayRunAt } from '../../model/volumes/locate-volume.ts';
 import { isLostData } from '../../model/volumes/lost-data.ts';
@@ -42,9 +47,23 @@ import { requireIdle } from '../holds/checks.ts';
 /** Makes `chosen` the data of the slots that want this name. Returns the copies that became stale. */
 export function adoptCopy(tx: WriteTx, chosen: VolumeClaim): VolumeClaim[] {
   requireAdoptable(tx, chosen);
-  const superseded = replacingHome(tx, chosen, () => adopt(tx, chosen));
+  const superseded = replacingHome(tx, chosen, () => adopt(tx, vacate(tx, chosen)));
   acceptAsItIs(tx, chosen);
   return superseded;
+}
+
+/** A restored store may give a pinned slot's data to another replica. That one then starts elsewhere. */
+function vacate(tx: WriteTx, chosen: VolumeClaim): VolumeClaim {
+  const pinned = pinnedUsers(chosen);
+  const displaced = without(pinned, chosen.owners);
+  const leaving = without(chosen.owners, pinned).filter(({ service }) =>
+    displaced.some((one) => one.service === service),
+  );
+  for (const task of tasksUsing(tx, chosen).filter(occupies))
+    if (includesOwner(leaving, slotOf(task)))
+      tx.update('task', { ...task, desiredState: TaskState.SHUTDOWN, wasStopped: true });
+  disown(tx, chosen, leaving);
+  return tx.get('claim', chosen.id) ?? chosen;
 }
 
 /** Ends the wait for nodes that may have a newer copy, and the alert of a loss. */

@@ -51,6 +51,16 @@ test('the first slot stays pinned when its service is scaled, and then renamed',
   assert.match(bench.places(), /^pg.2@b volume data is on a, which is down/);
 });
 
+test("adopting the first slot's data takes it from another replica", async (t) => {
+  const bench = await recordBench(t);
+  await bench.create();
+  await bench.report('a', USED_BY_DB);
+  await bench.update({ replicas: 2 });
+  await bench.report('b', { id: 'y', ...USED_BY_DB });
+  await bench.adopt('b');
+  assert.deepEqual(bench.running(), ['db.1@b', 'db.2@c']);
+});
+
 for (const policy of ['', 'pin']) {
   test(`replicas spread with a copy each, under the label "${policy}"`, async (t) => {
     const bench = await recordBench(t);
