@@ -10,7 +10,7 @@ export class Disasters {
   readonly #datasets: Datasets;
   readonly #fail: Fail;
   /** The first writes of the data that users have deleted. */
-  readonly #deleted = new Set<string>();
+  #deleted = new Set<string>();
   #atBackup = { volumes: [] as string[], deleted: new Set<string>() };
   /** The recovered volumes that no pinned task has opened and no user has touched, and the data they must not get. */
   readonly #awaited = new Map<string, ReadonlySet<string>>();
@@ -45,6 +45,8 @@ export class Disasters {
 
   /** `named`: the volumes that the recovery restores, or says that it does not. */
   onRecovered(named: readonly string[]): void {
+    // The recovered state predates the later deletions, and brings their data back.
+    this.#deleted = new Set(this.#atBackup.deleted);
     for (const volume of this.#atBackup.volumes) {
       this.#awaited.set(volume, this.#atBackup.deleted);
       if (!named.includes(volume))
