@@ -52,20 +52,24 @@ export class DuplicateRemover implements Controller {
       : this.#settleVolume(context, id);
   }
 
+  /** A copy that is in use is retried, and does not hold up the others. */
   async #settleVolume(context: KeptContext, volume: string): Promise<void> {
-    const { store, logger, keptCopies } = this.#components;
+    const { store, keptCopies } = this.#components;
     if (!keptCopies) return;
-    for (const { claim } of store.view((tx) => unannouncedCopies(tx, volume))) {
-      const ids = store.view((tx) => originalsFor(tx, claim.id)).map(({ id }) => id);
-      if (ids.every((id) => this.#compared.get(claim)?.includes(id))) continue;
-      const original = await removeIfDuplicate(context, claim.id);
-      this.#compared.set(claim, ids);
-      if (original)
-        logger.info(
-          { copy: claim.id, original: original.claim.id },
-          'removed a duplicate kept copy',
-        );
-    }
+    const errors: unknown[] = [];
+    for (const { claim } of store.view((tx) => unannouncedCopies(tx, volume)))
+      await this.#settleCopy(context, claim).catch((error) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+  }
+
+  async #settleCopy(context: KeptContext, claim: VolumeClaim): Promise<void> {
+    const { store, logger } = this.#components;
+    const ids = store.view((tx) => originalsFor(tx, claim.id)).map(({ id }) => id);
+    if (ids.every((id) => this.#compared.get(claim)?.includes(id))) return;
+    const original = await removeIfDuplicate(context, claim.id);
+    this.#compared.set(claim, ids);
+    if (original)
+      logger.info({ copy: claim.id, original: original.claim.id }, 'removed a duplicate kept copy');
   }
 
   /** Makes one attempt, because the restore's command waits for the name. */

@@ -23,7 +23,7 @@ export async function settleKeptCopy(
   return name;
 }
 
-/** Returns the copy that stays in its place, if any. */
+/** Returns the copy that stays in its place, if any. Rejects if one could not be compared, as while it is in use. */
 export async function removeIfDuplicate(
   context: KeptContext,
   id: string,
@@ -33,18 +33,21 @@ export async function removeIfDuplicate(
     copy: keptRecord(tx, tx.get('claim', id)),
     originals: originalsFor(tx, id),
   }));
-  const own = copy && originals.length > 0 && (await scan(context, copy, false));
-  if (!own) return undefined;
-  let { digest } = own;
-  for (const original of originals) {
+  if (!copy || originals.length === 0) return undefined;
+  let own = await scan(context, copy, false);
+  const isIdentical = async (original: KeptRecord): Promise<boolean> => {
     const other = await scan(context, original, false);
-    if (other?.layout !== own.layout) continue;
-    digest ||= (await scan(context, copy, true))?.digest ?? '';
-    if (!digest) return undefined;
-    if (digest !== (other.digest || (await scan(context, original, true))?.digest)) continue;
+    if (other.layout !== own.layout) return false;
+    if (!own.digest) own = await scan(context, copy, true);
+    return own.digest === (other.digest || (await scan(context, original, true)).digest);
+  };
+  const errors: unknown[] = [];
+  for (const original of originals) {
+    if (!(await isIdentical(original).catch((error) => void errors.push(error)))) continue;
     await removeWhilePinned(context, copy, original, onProven);
     return original;
   }
+  if (errors.length > 0) throw errors[0];
   return undefined;
 }
 
@@ -56,7 +59,7 @@ async function removeWhilePinned(
 ): Promise<void> {
   const own = await scan(context, copy, false);
   const { nodeId } = original.claim;
-  const pinId = `${copy.id}/${own?.scannedAtMs}`;
+  const pinId = `${copy.id}/${own.scannedAtMs}`;
   const pinned = await onNode(context, nodeId, (node) =>
     node.pin(refOf(original), pinId, copy.stamp.kept?.keptAtMs ?? 0),
   );
@@ -64,7 +67,7 @@ async function removeWhilePinned(
   try {
     const originals = await context.read((tx) => originalsFor(tx, copy.claim.id));
     if (
-      !own?.digest ||
+      !own.digest ||
       own.digest !== pinned.digest ||
       !originals.some(({ id }) => id === original.id)
     )
@@ -84,16 +87,6 @@ async function removeWhilePinned(
   await unpin();
 }
 
-/** Undefined if a container uses the copy, or it is gone. */
-function scan(
-  context: KeptContext,
-  record: KeptRecord,
-  withContent: boolean,
-): Promise<KeptScan | undefined> {
-  return onNode(context, record.claim.nodeId, (node) =>
-    node.scan(refOf(record), withContent),
-  ).catch((error) => {
-    if (isSwarmError(error, 'SWM_CONFLICT')) return undefined;
-    throw error;
-  });
+function scan(context: KeptContext, record: KeptRecord, withContent: boolean): Promise<KeptScan> {
+  return onNode(context, record.claim.nodeId, (node) => node.scan(refOf(record), withContent));
 }

@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { pino } from 'pino';
 import type { Caller } from '../../../../../common/api/access/roles.ts';
 import { unlessAborted } from '../../../../../common/async/abort.ts';
+import { conflict } from '../../../../../common/base/errors.ts';
 import { heartbeat } from '../../../../../common/data/backups/heartbeat.ts';
 import type { KeptCopyNode, KeptCopyPort } from '../../../../../common/data/kept-copies.ts';
+import type { Attempt } from '../../../../../manager/controller/controller.ts';
 import type { KeptContext } from '../../../../../manager/data/kept/context.ts';
+import { DuplicateRemover } from '../../../../../manager/data/kept/controller.ts';
 import { originalsFor } from '../../../../../manager/data/kept/duplicates.ts';
 import {
   listKeptCopies,
@@ -213,3 +217,33 @@ test('a copy is spared until its service runs steadily with the live copy', asyn
   await bench.run(120_000);
   assert.equal((await first()).Spared, undefined);
 });
+
+for (const busy of ['a', 'b']) {
+  test(`a duplicate goes at the next attempt if the copy on ${busy} was in use`, async (t) => {
+    const { bench, context, keep, removed } = await keptBench(t);
+    await keep('a', '1', { cause: KeptCause.RESTORE });
+    await keep('b', '2', { cause: KeptCause.STANDBY });
+    const inUse = new Set([busy]);
+    const files = { fingerprint: 'f', layout: 'l', digest: 'd', scannedAtMs: 0 };
+    const keptCopies: KeptCopyPort = (nodeId, ...rest) => ({
+      ...context.keptCopies!(nodeId, ...rest),
+      scan: async () => (inUse.delete(nodeId) ? Promise.reject(conflict('in use')) : files),
+      pin: async () => files,
+      unpin: async () => undefined,
+    });
+    const { store, clock } = bench;
+    const remover = new DuplicateRemover({
+      store,
+      clock,
+      logger: pino({ enabled: false }),
+      keptCopies,
+    });
+    const attempt = () =>
+      bench.settled(
+        remover.reconcile({ kind: 'protection', id: 'data' }, { signal: t.signal } as Attempt),
+      );
+    await assert.rejects(attempt(), /in use/);
+    await attempt();
+    assert.deepEqual(removed, ['b/data.replaced-2']);
+  });
+}
