@@ -11,6 +11,7 @@ export const REGRESSION_SEEDS: Readonly<Record<Suite, readonly number[]>> = {
     730015, // volume rm deleted the last full copy, on a former standby node that was down
     734078, // the advised adoption had no effect on a copy that another replica had taken
     734812, // the oracle remembered a deletion that an earlier disaster had undone
+    736405, // the oracle took the rewind of a kept copy for that of the home
     1101340421, // the user did not adopt a volume whose predecessor's removal a recovery had lost
   ],
   releases: [

@@ -34,7 +34,11 @@ export class Rewinds {
     for (const { volume } of [...before, ...after].filter(isHere)) this.volumes.add(volume);
     for (const data of this.#datasets.all) {
       const [had, has] = [copiesOf(data, before), copiesOf(data, after)];
-      const hadAll = had.some((copy) => isHere(copy) && copy.length >= data.length);
+      // A kept copy matters only if no other host has the volume itself.
+      const hasOtherHome = hostsOf(data, after).some((other) => other !== host);
+      const hadAll = had
+        .filter(({ volume }) => volume === data.volume || !hasOtherHome)
+        .some((copy) => isHere(copy) && copy.length >= data.length);
       const image = has.find((copy) => isHere(copy) && copy.volume === data.volume);
       // An image brings back data that a user has deleted since.
       const isRevived = image && data.isGivenUp && hostsOf(data, after).length === 0;

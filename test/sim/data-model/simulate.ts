@@ -17,6 +17,8 @@ export interface ScenarioResult extends RunResult {
 }
 
 const SHRINK_ATTEMPTS = 50;
+/** Well below the CPU time after which a batch reports a run as stuck. */
+const SHRINK_CPU_MICROS = 30e6;
 
 export async function simulate(
   { seed, managers, steps }: Scenario,
@@ -46,9 +48,12 @@ export async function runDataModel({ seed, print }: RunInit): Promise<RunResult>
   const scenario = drawScenario(seed);
   const result = await simulate(scenario);
   if (!result.failure) return print ? simulate(scenario, print) : result;
+  const start = process.cpuUsage();
   const steps = await shrink(
     scenario.steps,
-    async (fewer) => checkOf(await simulate({ ...scenario, steps: fewer })) === checkOf(result),
+    async (fewer) =>
+      process.cpuUsage(start).user < SHRINK_CPU_MICROS &&
+      checkOf(await simulate({ ...scenario, steps: fewer })) === checkOf(result),
     SHRINK_ATTEMPTS,
   );
   const { failure = result.failure, history } = await simulate({ ...scenario, steps }, print);
