@@ -18,11 +18,11 @@ export class Overlay {
     kinds.map((kind) => [kind, new Map<string, OverlayEntry>()]),
   );
   readonly #tables: Tables = newTables();
-  #drops = 0;
+  #epoch = {};
 
-  /** Grows whenever an entry is dropped, for cache invalidation. */
-  get drops(): number {
-    return this.#drops;
+  /** A key for weak caches, replaced whenever an entry is dropped. */
+  get epoch(): object {
+    return this.#epoch;
   }
 
   isEmpty(kind: Kind): boolean {
@@ -47,7 +47,7 @@ export class Overlay {
     const entries = this.entries(kind);
     const previous = entries.get(id);
     if (entry) entries.set(id, entry);
-    else if (entries.delete(id)) this.#drops++;
+    else if (entries.delete(id)) this.#epoch = {};
     if (entry?.object) this.table(kind).set(entry.object as ObjectTypes[typeof kind]);
     else if (previous?.object) this.table(kind).delete(id);
     return previous;
@@ -59,7 +59,7 @@ export class Overlay {
   }
 
   clear(): void {
-    this.#drops++;
+    this.#epoch = {};
     for (const kind of kinds) {
       this.entries(kind).clear();
       this.#tables[kind].clear();

@@ -4,6 +4,8 @@ import { addTotals, ZERO_TOTALS } from './service-totals.ts';
 import { type Table, type Tables, tableOf } from './table.ts';
 import type { FileKind, Kind, ObjectTypes, ReadTx, Selector, ServiceTotals } from './types.ts';
 
+type ShadowedByKind = Map<Kind, { readonly writes: number; readonly shadowed: Shadowed }>;
+
 /** The committed state. */
 export class CommittedView implements ReadTx {
   readonly #tables: Tables;
@@ -41,7 +43,8 @@ export class CommittedView implements ReadTx {
 export class ProposedView implements ReadTx {
   readonly #tables: Tables;
   readonly #overlay: Overlay;
-  readonly #cache = new Map<Kind, { generation: number; shadowed: Shadowed }>();
+  /** Weak, because the iterator of an outdated `Shadowed` retains every later hash table of its map. */
+  readonly #caches = new WeakMap<object, ShadowedByKind>();
 
   constructor(tables: Tables, overlay: Overlay) {
     this.#tables = tables;
@@ -86,11 +89,12 @@ export class ProposedView implements ReadTx {
 
   #shadowed(kind: Kind): Shadowed {
     const committed = tableOf(this.#tables, kind);
-    const generation = committed.writes + this.#overlay.drops;
-    const cached = this.#cache.get(kind);
-    if (cached?.generation === generation) return cached.shadowed;
+    const { epoch } = this.#overlay;
+    const cache: ShadowedByKind = this.#caches.get(epoch) ?? new Map();
+    const cached = cache.get(kind);
+    if (cached?.writes === committed.writes) return cached.shadowed;
     const shadowed = new Shadowed(committed, this.#overlay.entries(kind));
-    this.#cache.set(kind, { generation, shadowed });
+    this.#caches.set(epoch, cache.set(kind, { writes: committed.writes, shadowed }));
     return shadowed;
   }
 
