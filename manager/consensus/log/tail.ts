@@ -8,6 +8,7 @@ import {
   type Snapshot,
   type Storage,
 } from 'raft-ts';
+import { unpooled } from '../../../common/base/unpooled.ts';
 import { RaftMembership } from '../../../proto/gen/swarm/raft.ts';
 import type { SnapshotManifest, StoredLog } from './records.ts';
 
@@ -164,7 +165,9 @@ export class LogTail implements Storage {
 
   #push(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      this.#entries.push(entry);
+      const { data } = entry;
+      const isSlice = data && 2 * data.length < data.buffer.byteLength;
+      this.#entries.push(isSlice ? { ...entry, data: unpooled(data) } : entry);
       this.#bytes += sizeOf(entry);
     }
   }

@@ -1,3 +1,4 @@
+import { unpooled } from '../../../common/base/unpooled.ts';
 import { GossipRow } from '../../../proto/gen/swarm/gossip.ts';
 import { KEY_LENGTH_MAX, VALUE_BYTES_MAX } from '../constants.ts';
 import type { GossipTable } from '../types.ts';
@@ -38,9 +39,4 @@ export function openEntry(sealed: Uint8Array): Entry {
 /** Hashes a signed statement by its signature, which changes with any content. */
 export function hashOf(sealed: Buffer): number {
   return sealed.readUInt32LE(0);
-}
-
-/** A copy, because a slice would keep a whole message or a slab of the buffer pool in memory. */
-function unpooled(bytes: Uint8Array): Buffer {
-  return Buffer.from(new Uint8Array(bytes).buffer);
 }
