@@ -66,6 +66,7 @@ async function memory(lab: Lab, host: string): Promise<Figure[]> {
   const usage = await probe.call<NodeJS.MemoryUsage>('GET', '/memory').finally(() => probe.close());
   return [
     { name: 'RSS MB', value: usage.rss / MB, tolerance: 15 },
+    { name: 'V8 pages MB', value: usage.heapTotal / MB },
     { name: 'live heap MB', value: usage.heapUsed / MB, tolerance: 3 },
     { name: 'buffers MB', value: usage.external / MB, tolerance: 3 },
   ];
